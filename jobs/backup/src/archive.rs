@@ -125,7 +125,7 @@ impl Archive {
             && self.store.get(HEADER).await?.is_none()
         {
             let message = format!(
-                "this place holds no backup, but a file \"{name}\": choose an empty folder"
+                "this backup destination holds no backup, but a file \"{name}\": choose an empty folder"
             );
             return Err(JobError::new(sqlstate::DUPLICATE_FILE, message));
         }
@@ -174,7 +174,7 @@ impl Archive {
                 Err(JobError::new(sqlstate::UNDEFINED_FILE, message))
             }
             Ok(header) if header.key_check != key_check(&self.key) => {
-                let message = "this place now holds a backup with another passphrase";
+                let message = "this backup destination now holds a backup with another passphrase";
                 Err(JobError::new(sqlstate::INVALID_PASSWORD, message))
             }
             other => other,
@@ -296,7 +296,7 @@ impl Header {
         if self.cluster[..] == cluster.0.to_be_bytes() {
             return Ok(());
         }
-        let message = "this place holds the backup of another cluster";
+        let message = "this backup destination holds the backup of another cluster";
         Err(JobError::new(sqlstate::DUPLICATE_FILE, message))
     }
 

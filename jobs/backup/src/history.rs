@@ -90,7 +90,7 @@ fn is_foreign(own: &Lineage, layer: &Lineage) -> bool {
 
 fn foreign(layer: &Layer) -> JobError {
     let message = format!(
-        "backup file \"{}\" is not from this cluster's history: its disks were set back, or a copy of them has written here; back up to a new place",
+        "backup file \"{}\" is not from this cluster's history: its disks were set back, or a copy of them has written here; back up to a new destination",
         layer.name()
     );
     JobError::new(sqlstate::DUPLICATE_FILE, message)

@@ -1,4 +1,4 @@
-//! What follows the size of the machine (`docs/operations.md`).
+//! What follows the size of the machine (`docs/resources.md`).
 
 use crate::memory::Caches;
 use crate::settings::Settings;

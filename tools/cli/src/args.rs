@@ -12,7 +12,7 @@ pub(crate) struct Cli {
     /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
-    /// The folder with ca.crt, node.crt and node.key: turns on TLS.
+    /// The directory with ca.crt, node.crt and node.key. Giving it turns on TLS.
     #[arg(long, global = true, value_name = "DIR", env = "SHARDDB_TLS_DIR")]
     pub tls_dir: Option<PathBuf>,
     /// See [`with_json_flag`].
@@ -79,9 +79,9 @@ pub(crate) enum Command {
     /// Install and remove extensions that are written in plain SQL.
     #[command(subcommand)]
     Extension(crate::extension::ExtensionAction),
-    /// Move a database of a running PostgreSQL here.
+    /// Move a database from a running PostgreSQL server into the cluster.
     Import(crate::import::ImportArgs),
-    /// Make one stopped node a cluster of its own. See also `cluster recover`.
+    /// Turn one stopped node into a single-node cluster, after a loss of quorum. See also `cluster recover`.
     Recover(RecoverArgs),
     /// Copy everything from data directories of format 1 into a new one.
     Migrate(crate::migrate::MigrateArgs),
@@ -113,10 +113,10 @@ pub struct StartArgs {
     /// Address under which other nodes reach this one [default: the one it listens on].
     #[arg(long, value_name = "H:P")]
     pub advertise_rpc: Option<String>,
-    /// Replicas are spread over regions, and tablespaces say in which they belong.
+    /// The region of this node. Replicas are spread over regions, unless a tablespace restricts them.
     #[arg(long, value_name = "NAME")]
     pub region: Option<String>,
-    /// Nodes of one zone may fail together, so replicas are kept in different ones.
+    /// The zone of this node, such as its rack. The replicas of a range are kept in different zones.
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
     /// The locale of a new cluster's databases, such as en_US.UTF-8 [default: C.UTF-8].
@@ -125,13 +125,13 @@ pub struct StartArgs {
     /// The roles of this process: meta, shard, proxy, or reader [default: meta,shard,proxy].
     #[arg(long, value_name = "ROLES", value_delimiter = ',')]
     pub roles: Option<Vec<Role>>,
-    /// The advertised addresses of the first nodes, the same list on each of them.
+    /// The RPC addresses of the initial members, the same list on each of them. A later node may name any members.
     #[arg(long, value_name = "H:P,…", value_delimiter = ',')]
     pub join: Option<Vec<String>>,
     /// A file with the cluster's secret, for nodes of several users or machines that have no certificates.
     #[arg(long, value_name = "FILE")]
     pub rpc_secret_file: Option<PathBuf>,
-    /// A TOML file with the same settings, names with underscores [env: SHARDDB_CONFIG].
+    /// A TOML file with server settings, whose names have underscores instead of hyphens [env: SHARDDB_CONFIG].
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
     /// `--tls-dir`.
@@ -171,10 +171,10 @@ pub(crate) struct DemoArgs {
     /// The SQL port of the first node. The others get the next free ones.
     #[arg(long, value_name = "PORT", default_value_t = 5433, value_parser = clap::value_parser!(u16).range(1..))]
     pub sql_port: u16,
-    /// The same for the ports between nodes.
+    /// The RPC port of the first node.
     #[arg(long, value_name = "PORT", default_value_t = 7433, value_parser = clap::value_parser!(u16).range(1..))]
     pub rpc_port: u16,
-    /// The same for the console and the metrics.
+    /// The HTTP port of the first node, for the console and the metrics.
     #[arg(long, value_name = "PORT", default_value_t = 8080, value_parser = clap::value_parser!(u16).range(1..))]
     pub http_port: u16,
     /// `--tls-dir`.
@@ -188,7 +188,7 @@ pub struct RecoverArgs {
     /// The node's data directory. Copy it first.
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
-    /// Do it. Without this the command only says what may be lost.
+    /// Carry out the recovery. Without this flag the command only reports what may be lost.
     #[arg(long)]
     pub accept_loss: bool,
 }
@@ -253,7 +253,7 @@ pub(crate) struct ClusterArgs {
 /// Cluster operations.
 #[derive(Clone, Debug, Subcommand)]
 pub(crate) enum ClusterAction {
-    /// Split at a key (hex), or a table in front of one primary key: `split orders 2024 17`.
+    /// Split a range at a key in hex, or before a primary key of a table: `split orders 2024 17`.
     Split {
         /// A key in hex as `cluster ranges` prints it, or a table's name.
         key_or_table: String,
@@ -268,7 +268,7 @@ pub(crate) enum ClusterAction {
         range: u64,
         /// Node that gets the replica.
         node: u64,
-        /// Node that loses it [default: a dead one, else the follower with the most replicas].
+        /// Node that loses its replica [default: a dead one, else the follower with the most replicas].
         #[arg(long)]
         from: Option<u64>,
     },
@@ -284,7 +284,7 @@ pub(crate) enum ClusterAction {
         /// Node with a replica.
         node: u64,
     },
-    /// Move all replicas away from a node, and give it no more.
+    /// Move all replicas away from a node, and put no new ones there.
     Drain {
         /// Node id.
         node: u64,
@@ -292,14 +292,14 @@ pub(crate) enum ClusterAction {
         #[arg(long)]
         cancel: bool,
     },
-    /// Drain a node and remove it. It cannot come back.
+    /// Drain a node, and remove it from the cluster permanently.
     Remove {
         /// Node id.
         node: u64,
     },
-    /// The last resort when majorities are lost: go on with the nodes that answer, and give up all others.
+    /// The last resort after a loss of quorum: continue with the nodes that answer, and exclude all others permanently.
     Recover(crate::ClusterRecoverArgs),
-    /// Raise the cluster's version to the highest that all nodes know. Older programs cannot come back then.
+    /// Raise the cluster version to the highest that all nodes support. After that, no node can be downgraded.
     Upgrade,
     /// List ranges.
     Ranges,

@@ -20,14 +20,14 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Operations on backups.
 #[derive(Clone, Debug, Subcommand)]
 pub(crate) enum BackupAction {
-    /// Back the cluster up. Only changes are written if the place has a backup already.
+    /// Back up the cluster. If the destination already holds a backup, only the changes are written.
     Create {
         #[command(flatten)]
         place: Place,
-        /// Go on in the cluster after the command has returned, a few seconds behind.
+        /// Keep saving changes every few seconds after the command has returned.
         #[arg(long)]
         continuous: bool,
-        /// Write all rows, so that older layers can be pruned.
+        /// Write a full backup, so that older ones can be pruned.
         #[arg(long)]
         full: bool,
         #[command(flatten)]
@@ -40,7 +40,7 @@ pub(crate) enum BackupAction {
         /// The time between two full backups.
         #[arg(long, value_name = "INTERVAL", default_value = "1 day")]
         full_every: String,
-        /// How far back moments stay restorable, such as "14 days" [default: for ever].
+        /// How far back in time a restore stays possible, such as "14 days" [default: for ever].
         #[arg(long, value_name = "INTERVAL")]
         keep: Option<String>,
         /// The time from which the intervals are counted [default: now].
@@ -51,29 +51,29 @@ pub(crate) enum BackupAction {
     },
     /// Show the times that can be restored.
     List(Place),
-    /// Read every file, and check it.
+    /// Read every file of a backup, and verify its checksum.
     Verify(Place),
     /// Restore everything into an empty cluster, or one database beside others.
     Restore {
         #[command(flatten)]
         place: Place,
-        /// The moment, such as "2026-03-01 12:00:00+00" [default: the last].
+        /// The point in time to restore, such as "2026-03-01 12:00:00+00" [default: the last].
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
         /// Only this database.
         #[arg(long, value_name = "NAME")]
         database: Option<String>,
-        /// The name that it gets.
+        /// The name under which that database is restored.
         #[arg(long, value_name = "NAME", requires = "database")]
         new_name: Option<String>,
         #[command(flatten)]
         server: ServerArgs,
     },
-    /// Remove the layers that only older moments need.
+    /// Delete the full and incremental backups that the retention period no longer needs.
     Prune {
         #[command(flatten)]
         place: Place,
-        /// Every moment of so many days stays.
+        /// The retention period: every point in time of this many past days stays restorable.
         #[arg(long, value_name = "DAYS")]
         keep_days: u16,
     },
@@ -82,10 +82,10 @@ pub(crate) enum BackupAction {
 /// Where a backup is.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Place {
-    /// file:///folder or s3://bucket/folder.
-    #[arg(value_name = "PLACE")]
+    /// The backup destination: file:///folder or s3://bucket/folder.
+    #[arg(value_name = "DESTINATION")]
     place: String,
-    /// A file whose first line encrypts the backup.
+    /// A file whose first line is the passphrase of an encrypted backup.
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }

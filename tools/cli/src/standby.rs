@@ -18,17 +18,17 @@ pub(crate) enum StandbyAction {
         #[command(flatten)]
         server: ServerArgs,
     },
-    /// Show the moment that the standby has reached, and its lag.
+    /// Show the time up to which the standby has replayed, and its lag.
     Status(ServerArgs),
-    /// Replay the rest of the backup, take writes, and say up to which moment the cluster has the data.
+    /// Replay the rest of the backup, make the standby writable, and print the time up to which it has every commit.
     Promote {
-        /// First wait until the standby has this moment of the primary.
+        /// First wait until the standby has replayed up to this time of the primary.
         #[arg(long, value_name = "TIME")]
         wait_for: Option<String>,
-        /// Replay nothing more, as when the backup is out of reach.
+        /// Replay nothing more. Use this if the backup destination is unreachable.
         #[arg(long, conflicts_with = "wait_for")]
         no_catch_up: bool,
-        /// Leave the primary as it is. Otherwise it turns read-only.
+        /// Leave the old primary writable, for a drill. Without this flag it becomes read-only.
         #[arg(long)]
         trial: bool,
         /// Promote although the primary has prepared transactions, which are lost then.

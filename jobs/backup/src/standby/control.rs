@@ -88,7 +88,7 @@ pub async fn follow(catalog: &Arc<Catalog>, archive: &Archive, url: &str) -> Job
 
 pub(super) async fn newest_full(archive: &Archive) -> JobResult<Layer> {
     let full = archive.layers().await?.into_iter().rfind(Layer::is_full);
-    full.ok_or_else(|| not_ready("no backup was finished at this place"))
+    full.ok_or_else(|| not_ready("no backup was finished at this destination"))
 }
 
 /// A standby keeps the primary's OIDs, so none may have had a meaning here. Sessions take them in blocks, and this look takes one.

@@ -47,7 +47,9 @@ impl Source {
         if archive.source().await? == self.cluster {
             return Ok(());
         }
-        Err(not_ready("this place holds the backup of another cluster than the standby's primary"))
+        Err(not_ready(
+            "this backup destination holds the backup of another cluster than the standby's primary",
+        ))
     }
 }
 

@@ -113,7 +113,8 @@ impl Promoted {
             timeout(clock, PATIENCE, self.why_unmarked(client)),
             timeout(clock, PATIENCE, self.sees_later_layer(clock, stores)),
         );
-        let unmarked = unmarked.unwrap_or_else(|| Some("its place does not answer".to_owned()));
+        let unmarked =
+            unmarked.unwrap_or_else(|| Some("the backup destination does not answer".to_owned()));
         let warning =
             |message| SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning);
 

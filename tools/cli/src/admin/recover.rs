@@ -16,10 +16,10 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// The arguments of `sharddb cluster recover`.
 #[derive(Args, Clone, Debug)]
 pub struct ClusterRecoverArgs {
-    /// Do it. Without this the command only says what may be lost.
+    /// Carry out the recovery. Without this flag the command only reports what may be lost.
     #[arg(long)]
     pub accept_loss: bool,
-    /// Refuse unless exactly these nodes do not answer.
+    /// The ids of the lost nodes. The command refuses unless exactly these nodes do not answer.
     #[arg(long, value_name = "ID,…", value_delimiter = ',')]
     pub lost: Vec<u64>,
     /// Where the final check connects, as a superuser [default: postgres at a survivor].
@@ -47,7 +47,7 @@ pub(super) async fn run(
     }
 
     print_line(
-        "The cluster has a new id: begin its backups at a new place, and copy its subscribers' tables again.",
+        "The cluster has a new id: begin its backups at a new destination, and copy its subscribers' tables again.",
     );
     print_line("The cluster is recovered. Its data is being checked.");
     let url =

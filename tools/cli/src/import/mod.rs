@@ -63,7 +63,7 @@ pub(crate) struct ImportArgs {
     /// The source, as this command and all nodes reach it. Its database keeps its name, unless --url has one.
     #[arg(long, value_name = "URL", env = "SHARDDB_FROM", hide_env_values = true)]
     from: String,
-    /// Only name what cannot be moved. All definitions and rows are tried, and rolled back.
+    /// Only report what cannot be moved. All definitions and rows are loaded as a trial, and rolled back.
     #[arg(long, group = "step")]
     check: bool,
     /// Check the definitions, and read no rows.
@@ -75,16 +75,16 @@ pub(crate) struct ImportArgs {
     /// The source's writers are stopped: catch up, compare definitions, set sequences, and end the import.
     #[arg(long, group = "step")]
     cut_over: bool,
-    /// Let the old server follow the cluster after the cut-over. Before it, check that it can.
+    /// With --cut-over, replicate from the cluster back to the old server. Without it, check that this is possible.
     #[arg(long, conflicts_with_all = ["check", "returns", "abort"])]
     reverse: bool,
-    /// The cluster as the old server reaches it, if not by --url.
+    /// The URL by which the old server reaches the cluster, if that differs from --url.
     #[arg(long, value_name = "URL", requires = "reverse")]
     reverse_url: Option<String>,
     /// The cluster's writers are stopped: go back to the old server, after --cut-over --reverse.
     #[arg(long = "return", group = "step")]
     returns: bool,
-    /// Give up the import, or the way back: remove the subscription, its slot and its publications.
+    /// Abandon the import or the reverse replication: remove the subscription, its slot and its publications.
     #[arg(long, group = "step")]
     abort: bool,
     /// Copy this table again, such as public.log. May be repeated.
@@ -96,7 +96,7 @@ pub(crate) struct ImportArgs {
     /// Let this object differ as it does now. It is named as in a line that begins with "differs". May be repeated.
     #[arg(long, value_name = "OBJECT", conflicts_with_all = ["check", "abort"])]
     accept: Vec<String>,
-    /// Begin without what cannot be moved.
+    /// Leave out the objects that cannot be moved.
     #[arg(long)]
     skip_unsupported: bool,
     #[command(flatten)]

@@ -17,7 +17,7 @@ const ROWS_MAX: usize = 50_000;
 const VALUE_CHARS_MAX: usize = 64;
 const DETAIL_CHARS_MAX: usize = 500;
 
-/// `docs/operations.md` says what each means.
+/// `docs/failures.md` says what each means.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Problem {
     MissingEntry,
