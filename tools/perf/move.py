@@ -3,9 +3,10 @@
 
     tools/perf/move.py BINARY [--megabytes 2000] [--rate 200] [--port 5651]
 
-Prints how long the first copy takes beside `pg_dump | psql` into PostgreSQL, and how long the writers are stopped
-each way. Fails if pgbench meets an error, or if the books do not balance at the end. It starts its own PostgreSQL,
-node and PgBouncer, on five ports from --port on. `.ci/install perf` installs what it needs.
+Prints how long the first copy takes beside `pg_dump | psql` into PostgreSQL, each with its server's processor
+time, and how long the writers are stopped each way. Fails if pgbench meets an error, or if the books do not balance at
+the end. It starts its own PostgreSQL, node and PgBouncer, on five ports from --port on. `.ci/install perf` installs
+what it needs.
 """
 
 import argparse
@@ -47,6 +48,12 @@ def wait_for(address, statement, process):
         time.sleep(0.25)
 
 
+def processor_seconds(server):
+    """Of a process and its children that have ended. That leaves out PostgreSQL's sessions for the load."""
+    fields = Path(f"/proc/{server.pid}/stat").read_text().rpartition(")")[2].split()
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
 def start(stack, *command, stop=signal.SIGTERM, **options):
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL, **options)
     stack.callback(process.wait)
@@ -66,6 +73,7 @@ def start_servers(stack, args, folder):
     new = start(stack, args.binary, "start", "--data-dir", folder / "new", *listeners, **quiet)
     for port, process in [(args.port, old), (args.port + 1, new)]:
         wait_for(url(port, "postgres"), "SELECT true", process)
+    return old, new
 
 
 class Pooler:
@@ -96,7 +104,7 @@ class Pooler:
 
 def measure(stack, args, folder):
     old, new = args.port, args.port + 1
-    start_servers(stack, args, folder)
+    postgres, node = start_servers(stack, args, folder)
     for database in ["shop", "dumped"]:
         sql(url(old, "postgres"), f"CREATE DATABASE {database}")
     run("pgbench", "-i", "-q", "-s", str(max(1, args.megabytes // MEGABYTES_PER_SCALE)), url(old), stderr=subprocess.DEVNULL)
@@ -107,15 +115,17 @@ def measure(stack, args, folder):
     pooler = Pooler(stack, folder, args.port + 4, old)
     load = start(stack, "pgbench", "-n", "-c", "4", "-R", str(args.rate), "-L", "1000", "-T", "86400", url(pooler.port), stderr=open(folder / "load", "w"))
 
-    began = time.monotonic()
+    began, spent = time.monotonic(), processor_seconds(postgres)
     run("bash", "-c", f"set -o pipefail; pg_dump {url(old)} | psql -Xq -v ON_ERROR_STOP=1 {url(old, 'dumped')}")
-    print(f"pg_dump | psql: {time.monotonic() - began:.1f} s", flush=True)
+    took = time.monotonic() - began
     sql(url(old, "postgres"), "DROP DATABASE dumped")
+    print(f"pg_dump | psql: {took:.1f} s, PostgreSQL's sessions {processor_seconds(postgres) - spent:.1f} s", flush=True)
 
     move, began = [args.binary, "import", "--from", url(old), "--url", url(new)], time.monotonic()
+    spent = processor_seconds(node)
     preparing = start(stack, *move, "--prepare", "--reverse")
     wait_for(url(new), COPIED, preparing)
-    print(f"first copy: {time.monotonic() - began:.1f} s", flush=True)
+    print(f"first copy: {time.monotonic() - began:.1f} s, the node {processor_seconds(node) - spent:.1f} s", flush=True)
     if preparing.wait():
         raise SystemExit("--prepare has failed")
     print(f"copied and compared: {time.monotonic() - began:.1f} s", flush=True)
