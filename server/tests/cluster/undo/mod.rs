@@ -115,6 +115,38 @@ async fn changes_give_no_value_that_its_type_refuses_by_now() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_old_row_gets_past_a_younger_domain() {
+    let (_cluster, client) = start("CREATE TABLE t (v int); INSERT INTO t VALUES (-1)").await;
+    let then = moment(&client).await;
+    let id = commit(&client, "DELETE FROM t").await;
+    let changes = format!("SELECT (old_row).* FROM sharddb.changes(NULL::t, of_commit => {id})");
+    let reads = [
+        changes.clone(),
+        format!("SELECT * FROM sharddb.as_of(NULL::t, '{then}')"),
+        format!("SELECT * FROM sharddb.undo({id}, dry_run => true)"),
+    ];
+
+    // The table is empty, so it takes any column.
+    for (constraint, code) in [("NOT NULL", "23502"), ("CHECK (VALUE IS NOT NULL)", "23514")] {
+        run(&client, &format!("CREATE DOMAIN d int {constraint}; ALTER TABLE t ADD w d")).await;
+        for sql in &reads {
+            assert_eq!(failure(&client, sql).await, code, "{sql}");
+        }
+        run(&client, "DROP DOMAIN d CASCADE").await;
+    }
+
+    run(&client, "CREATE DOMAIN positive int CHECK (VALUE > 0); ALTER TABLE t ADD w positive")
+        .await;
+    for (sql, answer) in reads.iter().zip(["-1|NULL", "-1|NULL", "t|insert|1|NULL"]) {
+        assert_eq!(shown(&client, sql).await, answer);
+    }
+
+    run(&client, "CREATE DOMAIN d int; ALTER TABLE t ALTER v TYPE d").await;
+    run(&client, "ALTER DOMAIN d ADD CHECK (VALUE > 0)").await;
+    assert_eq!(failure(&client, &changes).await, "0A000");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn later_changes_are_listed_or_skipped() {
     let schema = "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT i, i FROM generate_series(1, 5) i";
     let (cluster, client) = start(schema).await;

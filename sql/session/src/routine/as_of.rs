@@ -11,11 +11,12 @@
 use crate::audit::query_entry;
 use crate::common::quote::{identifier, qualified};
 use crate::prepare::planning::{CachedPlan, plan_edited};
-use crate::resolve::statement_context::StatementContext;
+use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::state::guc::AuditClass;
 use crate::state::past::{Past, altered_domain};
+use crate::state::session_state::SessionState;
 use base::Timestamp;
-use catalog::{CatalogSnapshot, Table};
+use catalog::{CatalogSnapshot, Column, Table};
 use executor::host::PastRows;
 use functions::Volatility;
 use plan::expr::{Expr, ExprKind};
@@ -72,6 +73,10 @@ pub(super) async fn open(
     let (earlier, later) = ((&*past.catalog, &*then), (&*present.catalog, &*scan.table));
     let names = scan.columns.iter().map(|position| name_then(earlier, later, *position));
     let names = names.collect::<SqlResult<Vec<_>>>()?;
+    for (position, _) in scan.columns.iter().zip(&names).filter(|(_, name)| name.is_none()) {
+        check_added_column(shared, &scan.table.columns[*position], &Datum::Null)?;
+    }
+
     let list: Vec<&str> = names.iter().flatten().map(String::as_str).collect();
     let schema = view.catalog.schema(then.schema).map_or("", |schema| &schema.name);
     let sql = format!("SELECT {} FROM {}", list.join(", "), qualified(schema, &then.name));
@@ -104,6 +109,23 @@ fn reader(view: &StatementContext, at: Timestamp) -> Txn {
     txn.disable_shortcuts(view.shared.guc.lock().derived().disabled_shortcuts);
     txn.set_snapshot(at);
     txn
+}
+
+/// Fails if a column's domain refuses the value that rows get which are older than the column. Adding the column has checked only
+/// the rows that the table still had, which may be none.
+pub(super) fn check_added_column(
+    shared: &Arc<SessionState>,
+    column: &Column,
+    value: &Datum,
+) -> SqlResult<()> {
+    if types::domain_of(column.ty.oid).is_none() {
+        return Ok(());
+    }
+
+    let settings = Arc::new(make_view(shared, None)).cast_settings();
+    types::check_domain(column.ty.oid, value, &settings).map_err(|error| {
+        error.with_detail(format!("Column \"{}\" is younger than the rows.", column.name))
+    })
 }
 
 /// The quoted name that a column of now has had; `None` if it is younger.

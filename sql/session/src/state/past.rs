@@ -141,6 +141,15 @@ pub(crate) fn altered_domain<'a>(
 
                 types.extend(ty.refers_to());
             }
+            // A column takes a domain without constraints and keeps its storage. The constraints may follow.
+            (None, Some(Descriptor::Type(ty))) => {
+                if matches!(&ty.body, TypeBody::Domain(own) if own.is_not_null || !own.checks.is_empty())
+                {
+                    return Some(&ty.name);
+                }
+
+                types.extend(ty.refers_to());
+            }
             (Some(_), Some(Descriptor::Table(table))) => {
                 types.extend(table.visible_columns().map(|own| own.ty.oid))
             }

@@ -6,6 +6,7 @@ use super::reader::{ChangeReader, Window, is_below};
 use crate::access::changes::ChangeAccess;
 use crate::audit;
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::as_of::check_added_column;
 use crate::state::past::altered_domain;
 use base::{Key, Timestamp};
 use bytes::Bytes;
@@ -94,6 +95,22 @@ fn other_type(message: String) -> SqlError {
         .with_hint("Begin at a later time, or read the past with sharddb.read_at.")
 }
 
+/// Fails unless the domains of a table accept the values of the rows that it had under a catalog.
+fn check_domains(view: &StatementContext, table: &Table, then: &CatalogSnapshot) -> SqlResult<()> {
+    let (before, mut types) = (then.table(table.oid), Vec::new());
+    for column in table.visible_columns() {
+        match before.is_some_and(|before| before.column(column.id).is_none()) {
+            true => check_added_column(&view.shared, column, &column.missing_value()?)?,
+            false => types.push(column.ty.oid),
+        }
+    }
+
+    match altered_domain((then, &view.catalog), types) {
+        Some(domain) => Err(other_type(format!("domain \"{domain}\" has been altered since"))),
+        None => Ok(()),
+    }
+}
+
 impl Records<'_> {
     /// Adds rows until there are `most`.
     async fn list(
@@ -145,12 +162,7 @@ impl Records<'_> {
         let (window, then) = (self.window, self.window.catalogs.at(at));
         let Some((row, holder)) = row.zip(then.table(table)) else { return Ok(Datum::Null) };
         if self.checked.insert(then.id()) {
-            let types = self.named.visible_columns().map(|own| own.ty.oid).collect();
-            if let Some(domain) = altered_domain((then, &window.view.catalog), types) {
-                return Err(
-                    other_type(format!("domain \"{domain}\" has been altered since")).into()
-                );
-            }
+            check_domains(window.view, self.named, then)?;
         }
 
         let version = then.table(self.named.oid).map_or(0, |named| named.version);

@@ -10,6 +10,7 @@ use super::reversible::Commit;
 use crate::access::changes::ChangeAccess;
 use crate::execute::{pins, query, retry};
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::as_of::check_added_column;
 use crate::routine::functions::sequence;
 use crate::routine::language::current_view;
 use crate::state::errors;
@@ -331,7 +332,7 @@ impl Reversal<'_> {
         }
     }
 
-    /// Fails unless the caller may do this to rows of the table.
+    /// Fails unless the caller may do this to rows of the table, and the table allows it.
     fn admit(&self, target: &mut Target, action: usize) -> SqlResult<()> {
         if std::mem::replace(&mut target.is_admitted[action], true) {
             return Ok(());
@@ -339,7 +340,13 @@ impl Reversal<'_> {
         let (view, table, (_, privilege)) = (self.view, &target.table, ACTIONS[action]);
         self.access.check(&target.after, privilege)?;
 
-        if privilege != right::INSERT {
+        if privilege == right::INSERT {
+            for column in
+                table.visible_columns().filter(|own| target.before.column(own.id).is_none())
+            {
+                check_added_column(&view.shared, column, &column.missing_value()?)?;
+            }
+        } else {
             let is_update = privilege == right::UPDATE;
             check_identity(
                 &view.catalog,

@@ -112,15 +112,16 @@ impl Commit {
             return Err(since(&format!("table \"{name}\" was rewritten, or has got another key,")));
         }
 
+        let mut types = Vec::new();
         for column in present.visible_columns() {
             let Some(before) = table.column(column.id) else { continue };
             if before.ty != column.ty && !column.is_retagged {
                 let column = &column.name;
                 return Err(since(&format!("column \"{column}\" of table \"{name}\" was retyped")));
             }
+            types.push(column.ty.oid);
         }
-        match altered_domain((then, now), present.visible_columns().map(|own| own.ty.oid).collect())
-        {
+        match altered_domain((then, now), types) {
             Some(domain) => Err(since(&format!("domain \"{domain}\" was altered"))),
             None => Ok(present.clone()),
         }
