@@ -107,11 +107,17 @@ impl Import {
         }
     }
 
+    /// A statement that is still running may have no transaction id yet: in PostgreSQL until its first row, and in the cluster
+    /// until its commit. It has its table's lock from the start.
     async fn check_no_open_writes(&mut self) -> Result<(), Failure> {
-        let open = "SELECT 'process ' || pid FROM pg_stat_activity \
-              WHERE datname = current_database() AND backend_xid IS NOT NULL AND usesysid IS NOT NULL AND application_name <> 'sharddb import' \
-            UNION ALL SELECT 'prepared ' || quote_literal(gid) FROM pg_prepared_xacts WHERE database = current_database()";
-        match &self.source.column(open).await?[..] {
+        let open = format!(
+            "SELECT 'process ' || pid FROM pg_stat_activity \
+              WHERE datname = current_database() AND usesysid IS NOT NULL AND application_name <> 'sharddb import' \
+                AND (backend_xid IS NOT NULL OR pid IN (SELECT pid FROM pg_locks WHERE mode = 'RowExclusiveLock' \
+                  AND relation IN (SELECT c.oid FROM {RELATIONS} AND relkind IN ('r', 'p')))) \
+            UNION ALL SELECT 'prepared ' || quote_literal(gid) FROM pg_prepared_xacts WHERE database = current_database()"
+        );
+        match &self.source.column(&open).await?[..] {
             [] => Ok(()),
             open => Err(self.not_stopped(&format!("transactions are open ({})", open.join(", ")))),
         }
