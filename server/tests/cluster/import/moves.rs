@@ -351,6 +351,42 @@ async fn forced_policies_do_not_stop_the_way_back_to_postgres_18() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_statement_that_is_still_running_stops_the_switch_in_both_directions() {
+    let ends = Ends::start(1, "", "CREATE TABLE t (id int PRIMARY KEY)").await;
+    let steps = [
+        (ends.from.as_str(), &["--cut-over", "--reverse"][..]),
+        (ends.to.as_str(), &["--return"][..]),
+    ];
+    succeeds(&ends.args(&["--prepare"]));
+
+    for (id, (url, switch)) in steps.into_iter().enumerate() {
+        let holder = connect_to(url).await.expect("connects");
+        let writer = connect_to(url).await.expect("connects");
+        run(&holder, "SELECT pg_advisory_lock(1)").await;
+        let insert = format!("INSERT INTO t SELECT {id} FROM pg_advisory_xact_lock(1)");
+        let writing = tokio::spawn(async move { run(&writer, &insert).await });
+        let waiters = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted";
+        eventually("the statement waits", async || value(&holder, waiters).await == "1").await;
+
+        assert_says(&refusal(&ends, switch), &["transactions are open", "nothing was switched"]);
+        run(&holder, "SELECT pg_advisory_unlock(1)").await;
+        writing.await.expect("inserts");
+        succeeds(&ends.args(switch));
+    }
+    assert_eq!(value(&ends.source, "SELECT count(*) FROM t").await, "2");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn columns_that_were_added_in_another_order_are_named() {
+    let ends = Ends::start(1, "", "CREATE TABLE t (id int PRIMARY KEY)").await;
+    succeeds(&ends.args(&["--prepare"]));
+    run(&ends.target().await, "ALTER TABLE t ADD b int, ADD a int").await;
+    run(&ends.source, "ALTER TABLE t ADD a int, ADD b int").await;
+    let said = refusal(&ends, &["--prepare"]);
+    assert_says(&said, &["TABLE t in public: has the same parts in another order"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_differs_in_a_role_that_the_cluster_has_is_named() {
     let roles =
         "CREATE ROLE app LOGIN; CREATE ROLE gone NOLOGIN; CREATE ROLE staff; GRANT staff TO app";

@@ -55,10 +55,16 @@ impl Difference {
             (None, _) => format!("exists only {here}"),
             (_, None) => format!("exists only {there}"),
             (Some(new), Some(old)) if SHOWN.contains(&kind.as_str()) => {
-                format!("has [{}] {there} and [{}] {here}", lines(new, old), lines(old, new))
+                match (lines(new, old), lines(old, new)) {
+                    (new, old) if new.is_empty() && old.is_empty() => {
+                        format!("has the same parts in another order {there} than {here}")
+                    }
+                    (new, old) => format!("has [{new}] {there} and [{old}] {here}"),
+                }
             }
             _ => "has another definition".to_owned(),
         };
+
         let advice = match &self.refusal {
             Some(refusal) => format!("the change is refused {here}: {refusal}"),
             None if self.is_own => format!("it was changed {here}"),
