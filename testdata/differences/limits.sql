@@ -1,4 +1,4 @@
--- | the size of a transaction's writes | is limited only by the disk | is limited by the disk too, but [some kinds of writes are held in memory](operations.md#large-transactions), and fail beyond 1 GiB |
+-- | the size of a transaction's writes | is limited only by the disk | is limited by the disk too, but [some kinds of writes are held in memory](resources.md#large-transactions), and fail beyond 1 GiB |
 -- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY, pad text); INSERT INTO t SELECT generate_series(5000, 1, -1), repeat('x', 1000);
 SET sharddb.transaction_spill_bytes = '100kB'; SET sharddb.transaction_bytes_max = '3MB';
@@ -7,7 +7,7 @@ UPDATE t SET id = id + 1;
 --   ShardDB:    ERROR:  53200
 UPDATE t SET pad = upper(pad);
 
--- | the memory of sessions | each session has its own process, and no limit covers all of them | all sessions of a node share one [budget](operations.md#memory). When it is used up, the session that holds the most gets 53200, which no PL/pgSQL handler catches |
+-- | the memory of sessions | each session has its own process, and no limit covers all of them | all sessions of a node share one [budget](resources.md#memory). When it is used up, the session that holds the most gets 53200, which no PL/pgSQL handler catches |
 -- Class: stricter
 -- Not shown: it needs too much memory for a test.
 

@@ -55,7 +55,7 @@ ALTER TABLE t OWNER TO nobody;
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    ERROR:  42704
 
--- | predefined roles | has twelve | also has [`pg_read_history`](operations.md#read-the-past) |
+-- | predefined roles | has twelve | also has [`pg_read_history`](history.md#read-the-past) |
 -- Class: internal
 SELECT count(*) FROM pg_roles WHERE rolname = 'pg_read_history';
 --   PostgreSQL: 0

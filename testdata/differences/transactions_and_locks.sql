@@ -18,7 +18,7 @@
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | most nodes do not answer | – | statements wait for 10 s, then fail with 57P03 or 40003: see [a lost node](operations.md#a-lost-node) |
+-- | most nodes do not answer | – | statements wait for 10 s, then fail with 57P03 or 40003: see [a lost node](failures.md#a-lost-node) |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
