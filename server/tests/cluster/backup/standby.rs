@@ -3,7 +3,7 @@
 use super::{SCHEMA, check_shop, dump, s3_place, url_of};
 use crate::bank::Bank;
 use crate::common::{Cluster, eventually, fails, json_of, rows, succeeds, value};
-use crate::past::{client_of, failure, go_to, moment, run};
+use crate::past::{KEEP, client_of, failure, go_to, moment, run};
 use tokio_postgres::Client;
 
 const ACCOUNTS: &str =
@@ -148,6 +148,29 @@ async fn a_standby_follows_ddl_over_a_pruned_gap_and_hands_back() {
     promote(&third.url(0), &["--wait-for", &moment(&standby).await]);
     assert_eq!(dump(&third.url(0)), dump(&second.url(0)));
     succeeds(&["check", "--url", &third.url(0)]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replayed_step_is_not_undone_as_if_it_were_one_commit() {
+    let (first, second) = tokio::join!(Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, primary, standby) =
+        (url_of(dir.path()), first.client(0).await, second.client(0).await);
+    run(&standby, KEEP).await;
+    run(&primary, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)").await;
+    run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+
+    run(&primary, "DELETE FROM t").await;
+    run(&primary, "INSERT INTO t VALUES (2)").await;
+    ship(&primary, &standby, &place).await;
+    promote(&second.url(0), &[]);
+    let undo = "SELECT FROM sharddb.undo((SELECT max(commit_id) FROM sharddb.commits() WHERE deleted = 1))";
+    assert_eq!(failure(&standby, undo).await, "0A000");
+
+    run(&standby, "DELETE FROM t").await;
+    run(&standby, undo).await;
+    assert_eq!(rows(&standby, "TABLE t").await, [["2"]]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,7 +5,7 @@ use super::reader::Window;
 use crate::access::word;
 use crate::state::past::altered_domain;
 use base::layout::PRIMARY_INDEX;
-use catalog::{CatalogSnapshot, Descriptor, Oid, Sequence, Table, large_objects};
+use catalog::{CatalogSnapshot, Descriptor, Oid, Sequence, Table, large_objects, standby};
 use executor::ExecResult;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,6 +25,13 @@ impl Commit {
     pub(super) async fn find(window: &Window<'_>, id: i64) -> ExecResult<Commit> {
         let (earlier, later) = (window.catalogs.at(window.after), window.catalogs.at(window.upto));
         let mut commit = Commit { id, tables: Vec::new(), restarted: Vec::new() };
+
+        // A step of a replay has the net effect of all that the primary has committed in some seconds.
+        if earlier.object(standby::MARKER).is_some() {
+            let error = commit.refused("a standby has replayed it, and it may merge many commits");
+            return Err(error.with_hint("sharddb.changes and sharddb.as_of show its rows.").into());
+        }
+
         let (database, mut oids) = (window.view.shared.database, BTreeSet::new());
         for oid in window.catalogs.commits().flat_map(|ts| window.catalogs.changed(ts)) {
             oids.extend(commit.note_definition(database, (earlier, later), *oid)?);
