@@ -284,6 +284,22 @@ async fn what_cannot_be_reversed_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn triggers_that_were_disabled_only_within_the_commit_are_no_obstacle() {
+    let schema = "CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE c (p int REFERENCES p);
+        CREATE TRIGGER same BEFORE UPDATE ON p FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger();
+        INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)";
+    let (_cluster, client) = start(schema).await;
+    let script = "ALTER TABLE p DISABLE TRIGGER ALL; DELETE FROM p";
+
+    let id = commit(&client, &format!("{script}; ALTER TABLE p ENABLE TRIGGER ALL")).await;
+    assert_eq!(undo(&client, &id).await, "p|insert|1");
+    let id = commit(&client, script).await;
+    assert!(
+        refusal(&client, &id, "").await.starts_with("0A000 cannot undo commit ID: it has altered")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_truncation_is_undone_once_and_its_sequence_goes_on() {
     let schema = "CREATE TABLE t (id serial, n int); INSERT INTO t (n) VALUES (1), (1), (2)";
     let (_cluster, client) = start(schema).await;

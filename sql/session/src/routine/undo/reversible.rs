@@ -62,7 +62,7 @@ impl Commit {
         Ok(commit)
     }
 
-    /// Refuses the change of an object, unless TRUNCATE has made it or it is none of the database's. Answers a truncated table.
+    /// Refuses the change of an object, unless TRUNCATE has made it, it has no net effect, or it is none of the database's. Answers a truncated table.
     fn note_definition(
         &mut self,
         database: Oid,
@@ -83,6 +83,11 @@ impl Commit {
                 if is_truncation(before, after) =>
             {
                 return Ok(Some(oid));
+            }
+            (Some(Descriptor::Table(before)), Some(Descriptor::Table(after)))
+                if is_as_before(before, after) =>
+            {
+                return Ok(None);
             }
             (Some(Descriptor::Sequence(before)), Some(Descriptor::Sequence(after)))
                 if is_restart((earlier, later), before, after) =>
@@ -137,6 +142,13 @@ impl Commit {
     fn refused(&self, reason: &str) -> SqlError {
         SqlError::not_supported(format!("cannot undo commit {}: {reason}", self.id))
     }
+}
+
+/// True if the commit has taken its own DDL back, as a script does that disables triggers around a DELETE.
+fn is_as_before(before: &Table, after: &Table) -> bool {
+    let mut renewed = before.clone();
+    renewed.header.version = after.version;
+    before.materialized.is_none() && renewed == *after
 }
 
 /// True if TRUNCATE alone accounts for the difference. It also builds invalid indexes again.
