@@ -1,4 +1,4 @@
--- | row locks of a node that is silent or cannot be reached, while another transaction waits for one or their range elects a leader | – | are lost, so COMMIT fails with 40001, even if nothing was written. The crash of another node takes no lock away |
+-- | the row locks of a node that does not answer or cannot be reached, when another transaction waits for one of them or their range elects a new leader | – | the locks are lost, so COMMIT fails with 40001, even if the transaction has written nothing. The crash of another node takes no lock away |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
