@@ -1,9 +1,11 @@
-# Two stages: build with the compiler and RocksDB's needs, run with neither.
+# Two stages: build with the compiler and RocksDB's needs, run with neither. The binary is built as by `make run`, with the
+# stored profile.
 #
 # Clients of a published port do not come from loopback, so they need a password:
 #   docker run -p 127.0.0.1:5433:5433 -e SHARDDB_SQL_AUTH=scram -e SHARDDB_FIRST_PASSWORD=… sharddb
 # For TLS, mount certificates at /tls and set SHARDDB_TLS_DIR=/tls, as docker-compose.yml does.
-FROM rust:1.100-bookworm AS build
+# The stored profile fits exactly one compiler.
+FROM rust:1.100.1-bookworm AS build
 # The compiler is there already: `rust-toolchain.toml` would fetch another one.
 ENV RUSTUP_TOOLCHAIN=$RUST_VERSION
 RUN apt-get update \
@@ -21,7 +23,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     mkdir /out \
  && python3 dist/notices.py >/out/copyright \
  && .ci/rocksdb \
- && cargo build --release --locked --package sharddb-server \
+ && dist/pgo build \
  && install target/release/sharddb /out/sharddb
 
 FROM debian:bookworm-slim AS run

@@ -1,4 +1,4 @@
-//! Releases can be told apart.
+//! Releases can be told apart, and are built with one compiler.
 
 use std::process::Command;
 
@@ -30,6 +30,28 @@ fn the_binary_names_its_version_and_commit() {
     let output = Command::new(env!("CARGO_BIN_EXE_sharddb")).arg("--version").output();
     let line = String::from_utf8(output.expect("sharddb runs").stdout).expect("text");
     assert_eq!(line, format!("sharddb {VERSION} (commit {})\n", env!("BUILD_COMMIT")));
+}
+
+/// With another compiler than the profile's, the build would go without the profile and still succeed.
+#[test]
+fn the_image_and_the_stored_profiles_are_for_the_pinned_compiler() {
+    let mut lines = include_str!("../../../rust-toolchain.toml").lines();
+    let channel = lines.find_map(|line| line.strip_prefix("channel = ")).expect("a channel");
+    let prefix = format!("{}-", channel.trim_matches('"'));
+
+    let dockerfile = include_str!("../../../Dockerfile");
+    assert!(
+        dockerfile.contains(&format!("\nFROM rust:{prefix}")),
+        "the Dockerfile needs {channel}"
+    );
+    assert!(dockerfile.contains("&& dist/pgo build"), "the image is built with the profile");
+
+    // After a change of the compiler, the folder is absent until the next release.
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../dist/profiles");
+    for entry in std::fs::read_dir(folder).into_iter().flatten() {
+        let name = entry.expect("a directory entry").file_name().to_string_lossy().into_owned();
+        assert!(name.starts_with(&prefix), "{name} is stale: delete it, or run make profile");
+    }
 }
 
 #[test]
