@@ -11,6 +11,8 @@ x-node: &node
   restart: unless-stopped
   # Leaders are handed over before a node goes.
   stop_grace_period: 30s
+  # A node takes three quarters of this limit as its memory budget. Without one, each would take that much of the machine.
+  mem_limit: ${NODE_MEMORY:-2g}
   ulimits:
     nofile: 65536
   environment:

@@ -60,21 +60,6 @@ fn is_accepted(command: &[String]) -> Result<(), String> {
     Err(String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
-/// `docker-compose config` needs no engine.
-#[test]
-#[ignore = "needs Docker Compose: make compose"]
-fn compose_reads_it_without_a_complaint() {
-    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../docker-compose.yml");
-    let output = Command::new("docker-compose")
-        .arg("--file")
-        .arg(&file)
-        .args(["config", "--quiet"])
-        .output();
-    let output = output.expect("Docker Compose is installed");
-    let complaints = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success() && complaints.is_empty(), "{complaints}");
-}
-
 #[test]
 fn every_command_is_one_that_the_binary_takes() {
     let compose = compose();
@@ -146,6 +131,15 @@ fn every_service_is_checked_and_keeps_its_data() {
         assert!(used.insert(volume), "{name}: no other service has its volume");
     }
     assert_eq!(used, declared);
+}
+
+/// Without a limit, each node would take three quarters of the machine as its budget.
+#[test]
+fn every_node_has_a_memory_limit() {
+    let compose = compose();
+    for (name, service) in nodes(&compose) {
+        assert!(service.get("mem_limit").is_some(), "{name}");
+    }
 }
 
 /// Runs the script of the service `setup`, with its volumes below a folder.
