@@ -1,19 +1,23 @@
-# make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
-# make test      format, lints, import edges, all tests
-# make bench     an optimised binary that is quickly rebuilt after an edit: bench/sharddb in the build outputs
-# make profile   renews the stored profile that guides the build of make run; for releases
-# make dist      a tarball, a .deb, a wheel and an npm package, from a fresh profile, in the folder dist of the build outputs; an hour on two cores
-# make dist-optimised  the same with link-time optimisation too; takes hours on two cores
-# make dist-plain      the same from the binary of make run
-# make dist-check      installs that wheel and npm package outside the checkout, and runs examples and tests on them
-# make install-check   cargo install --git of the last commit, from a local URL, and a query; compiles everything anew
-# make book      the manual as a site with search, in the folder book of the build outputs; checks its links
-# make workflows checks .github with actionlint
-# make console   bundles server/console; needs Node, as the tests do
-# make check     the quick loop: format, and the unit tests
-# make dev       starts one node from the binary of the tests, which is rebuilt quickly
-# make release-check  a sample of each long run, as far as this commit has not passed it; up to an hour on two cores, plus the builds.
-#                It and the long runs resume, and take MINUTES, SCALE and more (docs/reliability.md#long-runs)
+# make run            installs what is missing (Debian), builds, and starts one node in ./sharddb-data
+# make dist           packs that binary as a tarball, a .deb, a wheel and an npm package, in target/dist
+# make book           builds the manual as a site with search, in target/book
+# make dev            starts one node from the binary of the tests, which is rebuilt quickly
+# make check          checks the format, and runs the unit tests
+# make test           runs all lints and tests; needs root
+# make bench          builds target/bench/sharddb, an optimised binary that is quickly rebuilt after an edit
+# make perf-speed     measures everyday workloads beside PostgreSQL (docs/performance.md)
+# make release-check  runs a sample of each long run, then builds and checks all that users install; resumes
+# make help-all       lists the other targets
+
+## Packages and containers. With SHARDDB=binary, dist, image and containers compile nothing.
+# make profile   renews the stored profile that guides the builds of make run, make dist and the image
+# make dist-check  as root: installs the packages of make dist outside the checkout, and runs examples and tests on them
+# make image     as root: builds the Dockerfile with podman, on stand-ins for its base images
+# make containers  as root: runs that image alone, by docker-compose.yml and by the Helm chart; CHECKS chooses (docs/kubernetes.md)
+# make release-packages  as root: make dist and make dist-check with the binary of that image, so that a release compiles it once
+# make package-tests  as root: the packages, the image and docker-compose.yml with the binary of the tests; part of make test
+# make install-check  cargo install --git of the last commit, from a local URL, and a query; it shares no build with other targets
+## Long runs. They resume, and take MINUTES, SCALE and more (docs/reliability.md#long-runs).
 # make simulate  the simulator's long run (docs/reliability.md)
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
 # make expression-pairs  all pairs of testdata/pairs in GROUP BY, OR, indexes and more, compared with PostgreSQL
@@ -23,23 +27,27 @@
 # make as-owner  all SQL scripts and their dumps as an ordinary owner beside PostgreSQL, with forced policies, other settings and spellings
 # make delegated  all SQL scripts, with each transaction on another node if it may run there
 # make joins     joins of millions of rows on three nodes; ROWS sets another number
-# make large-upsert  five million upserts under a savepoint on a node with 750 MB; ROWS sets another number
 # make memory    each operator over rows that exceed the memory budget, on three nodes
 # make rolling-restart  three nodes with 1 GB in one range restart in turn under writes
-# make deny compose   checks dependencies and docker-compose.yml, with tools that micromamba installs; CI runs both
-# make containers  as root: builds the image, and runs docker-compose.yml and the Helm chart (docs/kubernetes.md)
 # make concurrent  pairs and triples of concurrent statements, judged by PostgreSQL; takes HISTORY and HISTORIES (docs/reliability.md)
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make replica-reads  readers on every node while nodes are paused and cut off
 # make upgrade   a rolling upgrade under load from the previous release, which it builds unless OLD names its binary
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
+## Other checks.
+# make large-upsert  five million upserts under a savepoint on a node with 750 MB; ROWS sets another number
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make s3        backup, restore and a standby against a real server of S3, which micromamba installs
-# make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial, -sizes   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
+# make model     checks the protocols of read leases and exact row locks exhaustively
+# make workflows checks .github with actionlint
+# make console   bundles server/console; needs Node, as the tests do
+# make deny      checks the licences, sources and advisories of the dependencies
+## Benchmarks. They take SHARDDB=binary and ARGS (docs/performance.md).
+# make perf-tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial, -sizes
 # make perf-wide  a workload for each feature beside PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make perf-soak  10 GB under load, through maintenance and a restore; resumes, and takes MEGABYTES and MINUTES
-# make model     checks the protocols of read leases and exact row locks exhaustively
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
+
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
 SHELL := /bin/bash
@@ -49,7 +57,16 @@ export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/sharddb-node/bin:$(PATH)
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 SHARDDB := $(TARGET)/release/sharddb
 
-.PHONY: containers large-upsert bench compose run build test check python-lints placement postgres-18 s3 dist dist-optimised dist-plain console console-tests fmt clippy edges deny tests deps rocksdb
+# Not empty if the command line names a binary. Then nothing is built for the targets that only need one.
+GIVEN := $(filter-out file,$(origin SHARDDB))
+
+.PHONY: help help-all large-upsert bench run build test check python-lints placement postgres-18 s3 console console-tests fmt clippy edges deny tests deps rocksdb
+
+help:
+	@sed -n '/^$$/q; s/^# //p' Makefile
+
+help-all: help
+	@sed -n '/^## /,$$ { /^$$/q; s/^## /\n/p; s/^# //p; }' Makefile
 
 run: build
 	exec $(SHARDDB) start
@@ -77,7 +94,7 @@ deps:
 rocksdb: deps
 	@.ci/rocksdb
 
-test: deps rocksdb fmt notices python-lints javascript-lints runner-tests model-lints tests console-tests
+test: deps rocksdb fmt notices python-lints javascript-lints runner-tests model-lints tests console-tests package-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml $(or $(INCREMENTAL),$(MANY_CORES))
@@ -130,9 +147,6 @@ book:
 workflows:
 	.ci/with-tool actionlint actionlint
 
-compose: deps rocksdb
-	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test repository -- --ignored compose::
-
 tests:
 	@.ci/install sso
 	@.ci/install python
@@ -159,16 +173,6 @@ python-lints: $(VENV)/installed
 runner-tests: $(VENV)/installed
 	PYTHONPATH=tools $(VENV)/bin/python -m unittest suites.test_runner
 
-KUBERNETES := $(abspath $(TARGET))/kubernetes
-
-$(KUBERNETES):
-	micromamba create --yes --quiet --prefix $@ --override-channels --channel conda-forge \
-	  kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose
-
-containers: build $(VENV)/installed $(KUBERNETES)
-	@.ci/install containers
-	PATH="$(KUBERNETES)/bin:$$PATH" PYTHONPATH=tools $(VENV)/bin/python -m containers $(SHARDDB) $(TARGET)/containers
-
 $(VENV)/perf-installed: tools/perf/requirements.txt $(VENV)/installed
 	@.ci/install perf
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
@@ -180,8 +184,7 @@ PERF := $(addprefix perf-,speed wide tpcc tpch trips growth endurance rolling id
 perf-wide: WITH_TOOLS := PG18_PACKAGES=postgis .ci/with-postgres-18
 perf-soak: override ARGS += $(call option,MEGABYTES,megabytes) $(call option,MINUTES,minutes)
 
-# Nothing is built if the command line names a binary.
-$(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-installed
+$(PERF): perf-%: $(if $(GIVEN),,build) $(VENV)/perf-installed
 	@PYTHONPATH=tools/perf $(WITH_TOOLS) $(VENV)/bin/python -m compare $* $(SHARDDB) $(ARGS)
 
 # The last release. server/tests/repository/release.rs demands a higher version of Cargo.toml.
@@ -225,26 +228,49 @@ postgres-18: deps rocksdb
 s3: deps rocksdb
 	.ci/s3 cargo test $(QUICKER) --release --locked --workspace --test cluster -- --ignored from_s3
 
-dist: LTO ?= false
-dist-optimised: LTO ?= thin
-dist dist-optimised: deps rocksdb
-	@.ci/install python
-	LTO=$(LTO) dist/optimise $(TARGET)/optimised
-	dist/build $(TARGET)/optimised/release/sharddb $(TARGET)/dist
+.PHONY: dist dist-check image containers container-tools release-packages package-tests install-check javascript-lints
 
-dist-plain: build
-	@.ci/install python
-	dist/build $(SHARDDB) $(TARGET)/dist
+PACKAGES := $(TARGET)/dist
+IMAGES := $(TARGET)/containers
+IMAGE := $(IMAGES)/$(if $(GIVEN),prebuilt,compiled)
+CHECKS := image compose chart
+CONTAINERS := env PYTHONPATH=tools $(VENV)/bin/python -m containers
+KUBERNETES := $(abspath $(TARGET))/kubernetes
 
-.PHONY: dist-check install-check javascript-lints
-
-dist-check:
+dist: $(if $(GIVEN),,build)
 	@.ci/install python
+	rm -f $(PACKAGES)/sharddb[-_]*
+	dist/build $(SHARDDB) $(PACKAGES)
+
+dist-check: container-tools
 	@.ci/install node
-	dist/check $(TARGET)/dist
+	dist/check $(PACKAGES)
+	$(CONTAINERS) build $(IMAGES)/deb --deb $(PACKAGES)/sharddb_*.deb
+	$(CONTAINERS) check $(IMAGES)/deb deb
+
+container-tools: $(VENV)/installed
+	@.ci/install containers
+
+image: container-tools
+	$(CONTAINERS) build $(IMAGE) $(if $(GIVEN),--binary $(SHARDDB))
+
+$(KUBERNETES):
+	micromamba create --yes --quiet --prefix $@ --override-channels --channel conda-forge \
+	  kubernetes-server kubernetes-client kubernetes-helm etcd
+
+containers: image $(if $(filter chart,$(CHECKS)),$(KUBERNETES))
+	PATH="$(KUBERNETES)/bin:$$PATH" .ci/with-tool docker-compose $(CONTAINERS) check $(IMAGE) $(CHECKS)
+
+# docs/install.md promises glibc 2.34, and the wheel's tag says what the binary needs.
+release-packages: image
+	$(MAKE) dist dist-check SHARDDB=$(IMAGE)/root/usr/local/bin/sharddb
+	ls $(PACKAGES)/sharddb-*-manylinux_2_34_*.whl
+
+package-tests: tests
+	$(MAKE) dist dist-check containers SHARDDB=$(SHARDDB) PACKAGES=$(TARGET)/test-packages COMPRESSION=1 CHECKS='image compose'
 
 install-check: deps
-	dist/check-cargo-install
+	dist/check-cargo-install $(TARGET)/install-check
 
 CONSOLE := server/console
 

@@ -17,8 +17,9 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     container:
+      # The .deb is installed and run in namespaces of its own.
       image: rust:1-bookworm
-      options: --init
+      options: --init --privileged
     steps:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/setup

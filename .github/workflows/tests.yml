@@ -18,7 +18,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     container:
-      # Debian 12 has PostgreSQL 15. The tests of a full disk mount a tmpfs.
+      # Debian 12 has PostgreSQL 15. The tests of a full disk mount a tmpfs, and those of the packages make namespaces.
       image: rust:1-bookworm
       options: --init --privileged --shm-size 1g
     steps:

@@ -1,6 +1,7 @@
 """The installed packages, as dist/check has set them up."""
 
 import os
+import shutil
 import socket
 import subprocess
 import sys
@@ -92,3 +93,16 @@ def test_every_package_has_the_notices() -> None:
     for unpack in ("zcat *.tar.gz", "dpkg-deb --fsys-tarfile *.deb"):
         command = f"{unpack} | tar -xO --wildcards '*/doc/sharddb/copyright'"
         assert subprocess.check_output(command, shell=True, cwd=os.environ["PACKAGES"], text=True) == notices
+
+
+def test_the_tarball_has_a_node_that_serves(tmp_path: Path) -> None:
+    [tarball] = Path(os.environ["PACKAGES"]).glob("*.tar.gz")
+    subprocess.run(["tar", "-xf", tarball, "-C", tmp_path, "--strip-components=1"], check=True)
+    assert (tmp_path / "share/man/man1/sharddb.1.gz").exists()
+
+    # The script starts the binary that lies beside it.
+    script = shutil.copy("node_modules/sharddb/bin/temporary-node", tmp_path / "bin")
+    with subprocess.Popen([script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as node:
+        assert node.stdout is not None
+        with psycopg.connect(node.stdout.readline().removeprefix("ready: ").strip()) as connection:
+            assert connection.execute("SELECT 1").fetchone() == (1,)

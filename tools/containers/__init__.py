@@ -1,1 +1,1 @@
-"""Runs the image, docker-compose.yml and the Helm chart without a container engine (docs/kubernetes.md)."""
+"""Builds and runs the image, docker-compose.yml, the Helm chart and the .deb without a container engine (docs/kubernetes.md)."""

@@ -1,6 +1,9 @@
-"""Runs the image's default command, and the services that Docker Compose reads from docker-compose.yml."""
+"""Runs the image's default command, the services that Docker Compose reads from docker-compose.yml, and the .deb's service."""
 
+import configparser
 import json
+import shlex
+import subprocess
 from functools import partial
 from graphlib import TopologicalSorter
 
@@ -31,8 +34,13 @@ class Project:
             else:
                 self.await_health(other)
 
-        user, mounts = image.config["User"], [self.mount(volume) for volume in service["volumes"]]
-        container = Container(self.runtime, name, self.runtime.new_address(), user, user, service.get("environment", {}), mounts)
+        # There is no control group here, from whose limit a node would take this budget. `down` checks the limit.
+        environment = dict(service.get("environment", {}))
+        if limit := service.get("mem_limit"):
+            environment.setdefault("SHARDDB_MEMORY_BYTES", str(int(limit) * 3 // 4))
+
+        user, mounts = service.get("user") or image.config["User"], [self.mount(volume) for volume in service["volumes"]]
+        container = Container(self.runtime, name, self.runtime.new_address(), user, user, environment, mounts)
         self.containers[name] = container
         self.runtime.publish({own.name: own.address for own in self.containers.values()})
         container.start(image.command(service.get("entrypoint"), service.get("command")))
@@ -57,6 +65,8 @@ class Project:
 
     def down(self) -> None:
         for name, container in reversed(self.containers.items()):
+            if (limit := self.services[name].get("mem_limit")) and (peak := container.peak_bytes()) > int(limit):
+                raise Failure(f"{name} has used {peak} bytes of memory, and its limit is {limit}")
             grace_s = int(self.services[name].get("stop_grace_period", "10s").removesuffix("s"))
             expect(f"the exit code of {name}", container.stop(grace_s), 0)
             self.runtime.release(container.address)
@@ -74,8 +84,9 @@ def check_image(runtime: Runtime) -> None:
 
 
 def check_compose(runtime: Runtime) -> None:
-    config = run("docker-compose", "--file", REPOSITORY / "docker-compose.yml", "config", "--format=json")
-    project = Project(runtime, json.loads(config)["services"])
+    config = subprocess.run(["docker-compose", "config", "--format=json"], cwd=REPOSITORY, capture_output=True, text=True)
+    expect("the exit code and complaints of Docker Compose", (config.returncode, config.stderr), (0, ""))
+    project = Project(runtime, json.loads(config.stdout)["services"])
     project.up()
     password = project.containers["proxy"].execute("cat", "/tls/password")
     ledger = Ledger(
@@ -87,3 +98,20 @@ def check_compose(runtime: Runtime) -> None:
         project.down()
         project.up()
     project.down()
+
+
+def check_deb(runtime: Runtime) -> None:
+    """Runs the command of the installed systemd unit as its user, with the package's settings and data directory."""
+    unit = configparser.ConfigParser(interpolation=None)
+    unit.read_string((runtime.image.root / "lib/systemd/system/sharddb.service").read_text())
+    service = {
+        "entrypoint": shlex.split(unit["Service"]["ExecStart"]),
+        "user": unit["Service"]["User"],
+        "volumes": [{"source": "state", "target": f"/var/lib/{unit['Service']['StateDirectory']}"}],
+        "healthcheck": {"test": ["CMD", "sharddb", "status"]},
+        "stop_grace_period": f"{unit['Service']['TimeoutStopSec']}s",
+    }
+    project = Project(runtime, {"deb": service})
+    project.up()
+    project.down()
+    log("deb: it installs, and its service starts, is healthy and stops")

@@ -73,6 +73,11 @@ class Container:
     def execute(self, *command: str) -> str:
         return run(*self.wrapper(), *command)
 
+    def peak_bytes(self) -> int:
+        """The most memory that its first process has had resident."""
+        [child] = psutil.Process(self.process.pid).children()
+        return 1024 * int(Path(f"/proc/{child.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+
     def stop(self, grace_s: float) -> int:
         """SIGTERM, and SIGKILL after the grace period. Returns the exit code."""
         # bubblewrap does not pass signals on.
