@@ -17,12 +17,13 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     container:
+      # The image is built and run in namespaces of its own.
       image: rust:1-bookworm
-      options: --init --shm-size 1g
+      options: --init --privileged --shm-size 1g
     steps:
       - uses: actions/checkout@v6
         with:
-          # The upgrade builds the last release.
+          # The upgrade builds the last release, and Cargo cannot install from a shallow clone.
           fetch-depth: 0
       - uses: ./.github/actions/setup
       - run: make --keep-going release-check model INCREMENTAL=
@@ -32,17 +33,10 @@ jobs:
           name: logs-${{ runner.arch }}
           path: target/suites
 
-  check:
-    strategy:
-      fail-fast: false
-      matrix:
-        target: [deny ADVISORIES=required, install-check]
+  advisories:
     runs-on: ubuntu-24.04
     container: rust:1-bookworm
     steps:
       - uses: actions/checkout@v6
-        with:
-          # Cargo cannot fetch from a shallow clone.
-          fetch-depth: 0
       - uses: ./.github/actions/setup
-      - run: make ${{ matrix.target }}
+      - run: make deny ADVISORIES=required

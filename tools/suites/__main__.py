@@ -74,22 +74,22 @@ def main() -> int:
     for name, units in suites.items():
         units[:0] = [unit for unit in failures.of(name) if unit not in units and not variables]
 
-    # Known failures come last, or they could use up every budget.
+    # Known failures come last, or they could use up every budget. The builds keep their order.
     results = Results(snapshot.folder)
     due = interleave(list(suites.values()))
     due = [unit for unit in due if options.again or results.state(unit.name) in ("not run", "failed")]
-    due.sort(key=lambda unit: results.state(unit.name) == "failed")
+    due.sort(key=lambda unit: results.state(unit.name) == "failed" and not unit.is_build)
     print(f"{snapshot.folder.name}: {len(due)} of {sum(map(len, suites.values()))} units to run", flush=True)
     if options.minutes == 0:
         print("\n".join(unit.name for unit in due))
 
     def remember(unit: Unit) -> None:
-        """At once, since the run may be killed. A planted bug is meant to fail."""
+        """At once, since the run may be killed. A planted bug is meant to fail, and every revision has the same builds."""
         for name, units in suites.items():
-            if unit in units and "BUG" not in unit.env:
+            if unit in units and "BUG" not in unit.env and not unit.is_build:
                 failures.update(name, unit, results)
 
-    runner = Runner(snapshot.copies, results, time.monotonic() + 60 * options.minutes, remember)
+    runner = Runner(snapshot, results, time.monotonic() + 60 * options.minutes, remember)
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: runner.interrupted.set())
     runner.run(due, options.jobs, options.ports)

@@ -16,7 +16,7 @@ VARIABLES = ["SEED", "SEEDS", "FILES", "VARIANTS", "HISTORY", "HISTORIES", "RANG
 
 @dataclass
 class Unit:
-    """One short process."""
+    """One process. It is short, unless it is a build."""
 
     program: str
     arguments: list[str]
@@ -30,6 +30,11 @@ class Unit:
     @property
     def starts_servers(self) -> bool:
         return self.program in ("cluster", "torture")
+
+    @property
+    def is_build(self) -> bool:
+        """A target of the Makefile. It runs in the working tree, and resumes from the outputs that it keeps."""
+        return self.program == "make"
 
 
 @dataclass
@@ -157,6 +162,10 @@ def upgrade(plan: Plan) -> list[Unit]:
     return list(plan.fault_runs(f"--upgrade-from ./{old} --nodes 3 --faults kill,power", 30, sample=1, whole=3))
 
 
+def builds(*targets: str) -> Callable[[Plan], list[Unit]]:
+    return lambda _: [Unit("make", [target], timeout=6 * 3600) for target in targets]
+
+
 def large_tests(module: str) -> Callable[[Plan], list[Unit]]:
     return lambda plan: [
         cluster_test(test, plan.given("ROWS"), 7200) for test in plan.snapshot.tests("cluster", "--ignored", module)
@@ -177,6 +186,8 @@ RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
     "alterations": alterations,
     "delegated": lambda plan: list(plan.scripts("slt::with_delegation", 24, sample=72)),
     "upgrade": upgrade,
+    # The packages get the binary of the image. `cargo install` has to compile its own, so it comes last.
+    "installation": builds("image", "release-packages", "containers", "install-check"),
 }
 SUITES = RELEASE_SUITES | {
     "joins": large_tests("parallel_joins::"),

@@ -31,8 +31,10 @@ class Results:
         return [attempt for attempt in self.attempts if attempt.unit == unit]
 
     def state(self, unit: str) -> str:
-        """A race that has shown once is still there when its unit passes."""
+        """A race that has shown once is still there when its unit passes. A build can fail for a download or a full disk."""
         passed = [attempt.passed for attempt in self.of(unit)]
+        if unit.startswith("make "):
+            passed = passed[-1:]
         return "not run" if not passed else "passed" if all(passed) else "flaky" if passed[-1] else "failed"
 
     def record(self, attempt: Attempt) -> None:

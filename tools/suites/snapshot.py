@@ -68,8 +68,8 @@ class Snapshot:
     """The folder of one revision, locked for as long as this process lives."""
 
     def __init__(self, results: Path, build: str, programs: Path | None) -> None:
-        source = name = revision()
-        self.commit = source[:8]
+        self.source = name = revision()
+        self.commit = name[:8]
         given = prebuilt(programs.absolute()) if programs else None
         if given and not has_code_of(self.commit, version := output(given["sharddb"], "--version")):
             print(f"the programs are not of {self.commit}, so their results are kept apart: {version.decode().strip()}")
@@ -84,18 +84,21 @@ class Snapshot:
 
         if not self.copies.exists():
             self.prune()
-            self.copy(given or artifacts(output(*shlex.split(build))), source)
+            self.copy(given or artifacts(output(*shlex.split(build))))
 
-    def copy(self, programs: dict[str, Path], source: str) -> None:
+    def copy(self, programs: dict[str, Path]) -> None:
         draft = self.folder / "draft"
         shutil.rmtree(draft, ignore_errors=True)
         for name in SOURCES:
             shutil.copytree(ROOT / name, draft / name)
         for name in PROGRAMS:
             shutil.copy(programs[name], draft / name)
-        if revision() != source:
+        if not self.is_checked_out():
             sys.exit("the working tree has changed during the build")
         draft.rename(self.copies)
+
+    def is_checked_out(self) -> bool:
+        return revision() == self.source
 
     def prune(self) -> None:
         """Removes the copies of other revisions that no run is using. Their results stay."""

@@ -25,14 +25,19 @@ class RunnerTest(unittest.TestCase):
         path.write_text(f"#!/bin/sh\n{script}\n")
         path.chmod(0o755)
 
-    def fuzz(self, *options: str, commit: str = "00000064") -> tuple[int, list[int]]:
-        """Returns the exit status, and the first seeds of the units that ran."""
-        command = [sys.executable, "-m", "suites", "fuzz", "--sample", "--jobs=1", "--results=out", "--programs=bin", *options]
+    def suites(self, *options: str, commit: str = "00000064") -> tuple[int, list[str]]:
+        """Returns the exit status, and the names of the units that ran."""
+        command = [sys.executable, "-m", "suites", "--sample", "--jobs=1", "--results=out", "--programs=bin", *options]
         env = {"PATH": f"{self.folder}/bin:/usr/bin:/bin", "PYTHONPATH": str(ROOT / "tools"), "COMMIT": commit}
         run = subprocess.run(command, cwd=self.folder, env=env, stdout=subprocess.PIPE, text=True)
         self.output = run.stdout
         lines = [line for line in run.stdout.splitlines() if line.startswith(("ok", "FAILED"))]
-        return run.returncode, [int(line.split("SEED=")[1].split()[0]) for line in lines]
+        return run.returncode, [line.split(" s  ")[1] for line in lines]
+
+    def fuzz(self, *options: str, commit: str = "00000064") -> tuple[int, list[int]]:
+        """Returns the exit status, and the first seeds of the units that ran."""
+        status, names = self.suites("fuzz", *options, commit=commit)
+        return status, [int(name.split("SEED=")[1].split()[0]) for name in names]
 
     def test_a_second_call_runs_only_what_has_not_passed(self) -> None:
         self.install("fuzz", f"[ $SEED != 110 -o -e {self.folder}/mended ] && {PASS}")
@@ -80,3 +85,20 @@ class RunnerTest(unittest.TestCase):
     def test_an_interrupted_unit_has_no_result(self) -> None:
         self.install("fuzz", "kill $PPID; sleep 600")
         self.assertEqual(self.fuzz(), (2, []))
+
+    def test_builds_follow_the_other_units_and_count_by_their_last_attempt(self) -> None:
+        self.install("fuzz", PASS)
+        self.install("make", f"[ -e Makefile ] && [ $1 != containers -o -e {self.folder}/mended ]")
+        status, names = self.suites("installation", "fuzz")
+        self.assertEqual(
+            (status, names[3:]), (1, ["make image", "make release-packages", "make containers", "make install-check"])
+        )
+        (self.folder / "mended").touch()
+        self.assertEqual(self.suites("installation", "fuzz"), (0, ["make containers"]))
+
+    def test_a_build_has_no_result_if_the_working_tree_changes(self) -> None:
+        self.install("git", f'case $1 in rev-list) echo "$COMMIT" ;; diff) cat {self.folder}/edits ;; esac')
+        (self.folder / "edits").touch()
+        self.install("make", f"[ $1 = image ] || echo $1 >>{self.folder}/edits")
+        self.assertEqual(self.suites("installation"), (2, ["make image"]))
+        self.assertEqual((self.folder / "edits").read_text(), "release-packages\n")
