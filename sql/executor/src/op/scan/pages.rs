@@ -87,9 +87,11 @@ impl ScanOp {
         let page = cx.txn.scan(request).await?;
         cx.state.count_read(self.id, scan, page.rows_read);
 
-        // The rest of this span comes before the others.
-        page.resume.into_iter().for_each(|rest| self.spans.push_front(rest));
-        self.spans.extend(page.more);
+        // What is left of these spans comes before the others, so that all stay sorted.
+        let mut left = page.more;
+        left.extend(page.resume);
+        left.sort_unstable_by(|a, b| b.start.cmp(&a.start));
+        left.into_iter().for_each(|rest| self.spans.push_front(rest));
 
         if let Fetch::Fragment(_) = self.fetch {
             for output in self.in_order(page.starts.into_iter().zip(page.outputs), scatter) {
@@ -217,7 +219,7 @@ impl ScanOp {
         }
 
         outputs.for_each(|(start, output)| self.waiting.push(start, output));
-        self.waiting.take_before(self.spans.iter().map(|span| &span.start).min())
+        self.waiting.take_before(self.spans.front().map(|span| &span.start))
     }
 
     /// Raw entries of an index need no more than the rows wanted, when nothing filters them.
