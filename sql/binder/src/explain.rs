@@ -40,8 +40,9 @@ impl Binder<'_> {
                 "memory" => out.memory = switch(option, &name)?.then_some(0),
                 "serialize" => out.serialize = self.serialization(option)?,
                 "wal" => counts_log = switch(option, &name)?,
+                "summary" => out.omits_summary = !switch(option, &name)?,
                 // These options change nothing.
-                "summary" | "buffers" | "settings" => {
+                "buffers" | "settings" => {
                     switch(option, &name)?;
                 }
                 "format" => out.format = self.explain_format(option)?,

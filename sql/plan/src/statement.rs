@@ -148,6 +148,8 @@ pub struct ExplainOptions {
     pub costs: bool,
     /// Show times.
     pub timing: bool,
+    /// SUMMARY OFF: leave out the totals of the run.
+    pub omits_summary: bool,
     pub format: ExplainFormat,
     /// GENERIC_PLAN: parameters need no values.
     pub generic: bool,

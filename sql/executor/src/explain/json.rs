@@ -26,7 +26,7 @@ pub(super) fn document(
         top.insert("Serialization".to_owned(), shown);
     }
 
-    if options.analyze {
+    if options.analyze && !options.omits_summary {
         top.insert("Ranges Touched".to_owned(), json!(shown_ranges(&requests.touched)));
         top.insert("Round Trips".to_owned(), json!(requests.costs.round_trips));
         top.insert("Local Reads".to_owned(), json!(requests.costs.reads.local));

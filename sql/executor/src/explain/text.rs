@@ -39,7 +39,7 @@ pub(super) fn render(
         ));
     }
 
-    if options.analyze {
+    if options.analyze && !options.omits_summary {
         if !requests.touched.is_empty() {
             out.push(format!("Ranges Touched: {}", shown_ranges(&requests.touched)));
         }
