@@ -104,7 +104,12 @@ def parse_arguments() -> argparse.Namespace:
 
     trips = add("trips", "network round trips per transaction on three nodes")
     trips.add_argument("--transactions", type=count, default=25, help="of each kind, through each node")
-    capacity = add("growth", "processor time per transaction, by cluster size", nodes=[1, 3, 9], seconds=3)
+    capacity = add("growth", "rates by cluster size, with the same share of a core for each server", nodes=[3, 9], seconds=5)
+    capacity.add_argument(
+        "--share", type=factor, default=0.16, help="of a core; all servers together must leave some for clients"
+    )
+    capacity.add_argument("--rounds", type=count, default=3, help="runs on each server; the median counts")
+    capacity.add_argument("--only", default="", help="the beginning of a transaction's name, such as 'reply'")
     endurance = add("endurance", "rate, p99 and disk use of one node under constant updates", seconds=5)
     endurance.add_argument("--rounds", type=count, default=12, help="runs on each server")
     for command in (trips, capacity, endurance):
@@ -168,7 +173,7 @@ def run(args: argparse.Namespace) -> None:
         case "trips":
             scale.trips(launcher, application(), args.transactions)
         case "growth":
-            growth.measure(launcher, application(), args.nodes, args.seconds, by_role=args.schema == "forum")
+            growth.measure(launcher, growth.Plan(application(), args.share, args.seconds, args.rounds), args.nodes, args.only)
         case "endurance":
             scale.endurance(launcher, shop(), args.rounds, args.seconds)
 

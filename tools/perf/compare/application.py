@@ -17,6 +17,7 @@ from compare.server import Server
 LIMITS = {"range.max_bytes": 1_000_000, "range.max_load": 50, "placement.window_ms": 3000}
 LARGE_LIMITS = {"range.max_colocated_bytes": 1_000_000}
 PLACEMENT_ROUNDS_MAX = 30
+PLACEMENT_RATE = 20
 WRITES_PER_SECOND = 10
 
 
@@ -78,13 +79,13 @@ class Application(ABC):
         server.reset_database()
         server.psql(self.schema(), self.declarations if declare else "", *self.inserts(), "analyze")
 
-    def spread(self, nodes: list[Server]) -> None:
+    def spread(self, nodes: list[Server], script: str | None = None) -> None:
         """Loads the data, lets the cluster split and place it under a light load, and then freezes the placement."""
         first, limits = nodes[0], LIMITS | (LARGE_LIMITS if self.large else {})
         first.psql(*(f"select sharddb.set_setting('{name}', '{value}')" for name, value in limits.items()), database="postgres")
         self.load(first, declare=True)
 
-        seen, (script, rate) = [], self.placement_load()
+        seen, (script, rate) = [], (script, PLACEMENT_RATE) if script else self.placement_load()
         for _ in range(PLACEMENT_ROUNDS_MAX):
             self.run(nodes, script, "-T", 3, "-R", rate)
             seen.append(first.psql("select range_id, leader, replicas, epoch from sharddb.ranges order by 1"))
