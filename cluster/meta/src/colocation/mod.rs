@@ -12,12 +12,14 @@ mod grouping;
 mod history;
 mod new_indexes;
 mod observation;
+mod obstacle;
 mod owners;
 mod probes;
 mod targets;
 
 pub(crate) use grouping::Grouping;
 pub use observation::{Observation, Observations};
+pub use obstacle::Obstacle;
 pub use probes::IndexKey;
 
 use crate::placement::{Goal, Layout, Leftover};

@@ -1,19 +1,24 @@
-//! Names what limits the cluster now: a disk, then the writes of one leader, then processors.
+//! Names what limits the cluster now: a disk, then the writes of one leader, then processors. The hint says whether
+//! another node would raise the rate, and what stands in the way.
 
-use super::layout::{Goal, Health, Layout, NodeView};
+use super::layout::{Goal, Health, Layout, NodeView, RangeView};
+use crate::colocation::Obstacle;
 use base::meta_api::DiskState;
-use base::placement::{Bottleneck, Resource};
+use base::placement::{Bottleneck, PlacementMode, Resource};
 
 /// A node that uses so many percent of its processors is saturated.
 const SATURATED: u8 = 80;
 /// It stands out with so many more than the mean of the others.
 const MARGIN: usize = 20;
 
+/// Finds what keeps the writes of a range on one leader.
+type FindObstacle<'a> = &'a dyn Fn(&RangeView) -> Option<Obstacle>;
+
 /// The most urgent limit.
-pub fn bottleneck(layout: &Layout, goal: &Goal) -> Bottleneck {
+pub fn bottleneck(layout: &Layout, goal: &Goal, obstacle: FindObstacle<'_>) -> Bottleneck {
     disk(layout)
-        .or_else(|| leader_writes(layout, goal))
-        .or_else(|| processor(layout))
+        .or_else(|| leader_writes(layout, goal, obstacle))
+        .or_else(|| processor(layout, obstacle))
         .unwrap_or_default()
 }
 
@@ -38,7 +43,7 @@ fn disk(layout: &Layout) -> Option<Bottleneck> {
     })
 }
 
-fn leader_writes(layout: &Layout, goal: &Goal) -> Option<Bottleneck> {
+fn leader_writes(layout: &Layout, goal: &Goal, obstacle: FindObstacle<'_>) -> Option<Bottleneck> {
     let range = layout.ranges.iter().max_by_key(|range| range.demand.write_load)?;
     let leader = layout.nodes.iter().find(|node| node.id == range.leader && node.is_up())?;
     let (writes, is_saturated) = (range.demand.write_load, leader.processor_percent >= SATURATED);
@@ -50,10 +55,6 @@ fn leader_writes(layout: &Layout, goal: &Goal) -> Option<Bottleneck> {
         && stands_out(layout, leader)
         && writes > (led / 2).max(goal.range_load_max / 20);
 
-    let hint = match layout.shards() >= goal.factor && writes < 2 * layout.write_share() {
-        true => "The writes are spread over the nodes: add some.",
-        false => "Move clients off that node, take larger nodes, or begin the keys with a tenant.",
-    };
     (writes > goal.range_load_max || fills_node).then(|| Bottleneck {
         resource: Resource::LeaderWrites,
         node: Some(leader.id),
@@ -62,11 +63,63 @@ fn leader_writes(layout: &Layout, goal: &Goal) -> Option<Bottleneck> {
             "Range {} takes {writes} locks and commits a second, and its leader, node {}, uses {} % of its processors.",
             range.range.0, leader.id.0, leader.processor_percent
         ),
-        hint: Some(hint.into()),
+        hint: Some(hint_for_writes(layout, goal, range, obstacle)),
     })
 }
 
-fn processor(layout: &Layout) -> Option<Bottleneck> {
+fn hint_for_writes(
+    layout: &Layout,
+    goal: &Goal,
+    range: &RangeView,
+    obstacle: FindObstacle<'_>,
+) -> String {
+    // Where each node has its share, the parts of an affinity set are no obstacle.
+    let is_spread =
+        layout.shards() >= goal.factor && range.demand.write_load < 2 * layout.write_share();
+    if let Some(obstacle) = obstacle(range).filter(|_| !is_spread) {
+        return format!(
+            "Another node would raise the rate of writes only by taking clients off node {}. {}",
+            range.leader.0,
+            explain(obstacle)
+        );
+    }
+
+    let hint = if goal.mode != PlacementMode::Balance {
+        "Another node would get no writes until placement.mode is balance."
+    } else if is_spread {
+        "Another node would raise the rate of writes, which are spread over all nodes."
+    } else if range.demand.write_load <= goal.range_load_max {
+        "Another node would get none of these writes until the range is split. Lower range.max_load."
+    } else if layout.shards() < goal.factor {
+        "Further nodes would raise the rate of writes once there are more nodes than replicas of a range."
+    } else {
+        "Another node would raise the rate of writes once the range is split. If it stays whole, see sharddb.events."
+    };
+    hint.into()
+}
+
+fn explain(obstacle: Obstacle) -> String {
+    match obstacle {
+        Obstacle::HotRow { table } => format!(
+            "Most commits write the same row of the table with OID {table}. Divide that row into several."
+        ),
+        Obstacle::NoCommonKey => {
+            "The range's tables are written together without a common key, so a split would make \
+            most commits cross ranges. Begin their keys with a tenant, or take larger nodes."
+                .into()
+        }
+        Obstacle::OneTenant => {
+            "Most commits write rows with the same first key column. Begin the keys with a column \
+            that has more values, or take larger nodes."
+                .into()
+        }
+        Obstacle::AscendingKeys { table } => format!(
+            "Most commits insert at one end of an index of the table with OID {table}. Give that index hash buckets."
+        ),
+    }
+}
+
+fn processor(layout: &Layout, obstacle: FindObstacle<'_>) -> Option<Bottleneck> {
     let node = layout
         .nodes
         .iter()
@@ -80,16 +133,26 @@ fn processor(layout: &Layout) -> Option<Bottleneck> {
         return Some(Bottleneck { detail, ..Bottleneck::default() });
     }
 
-    let hint = match stands_out(layout, node) {
+    let mut hint = String::from(match stands_out(layout, node) {
         true => "Spread the clients over all nodes.",
         false => "Add nodes, and spread the clients over them.",
-    };
+    });
+    let writes: u64 = layout.ranges.iter().map(|range| range.demand.write_load).sum();
+    if let Some(range) = layout.ranges.iter().find(|range| 2 * range.demand.write_load > writes)
+        && let Some(obstacle) = obstacle(range)
+    {
+        hint += &format!(
+            " Writes will level off at what the leader of range {} can commit. {}",
+            range.range.0,
+            explain(obstacle)
+        );
+    }
     Some(Bottleneck {
         resource: Resource::Processor,
         node: Some(node.id),
         range: None,
         detail,
-        hint: Some(hint.into()),
+        hint: Some(hint),
     })
 }
 

@@ -37,7 +37,9 @@ impl MetaService {
         let is_leader = self.group.lead(self.clock.now()).is_ok();
         let Quorums { under_replicated, unavailable, .. } = self.quorums().unwrap_or_default();
         let layout = self.layout().ok();
-        let bottleneck = layout.as_ref().map(|layout| bottleneck(layout, &self.goal()).resource);
+        // Obstacles change only the hint.
+        let bottleneck =
+            layout.as_ref().map(|layout| bottleneck(layout, &self.goal(), &|_| None).resource);
         let misplaced = layout.map_or(0, |layout| {
             layout.ranges.iter().filter(|range| breaks_rule(&layout, range)).count() as u64
         });

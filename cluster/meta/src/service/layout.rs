@@ -87,8 +87,10 @@ impl MetaService {
         Ok(layout)
     }
 
-    pub(super) fn bottleneck(&self) -> KvResult<Bottleneck> {
-        Ok(bottleneck(&self.layout()?, &self.goal()))
+    pub(super) fn bottleneck(&self, term: u64) -> KvResult<Bottleneck> {
+        let obstacle =
+            |range: &RangeView| self.colocation_of(term).colocator.obstacle(&range.spans);
+        Ok(bottleneck(&self.layout()?, &self.goal(), &obstacle))
     }
 
     fn node_view(

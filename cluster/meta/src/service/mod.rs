@@ -139,7 +139,9 @@ impl MetaService {
             }
             MetaRequest::Nodes => Ok(MetaResponse::Nodes(self.nodes(self.clock.now()))),
             MetaRequest::Quorums => Ok(MetaResponse::Quorums(self.quorums()?.into_nodes())),
-            MetaRequest::Bottleneck => Ok(MetaResponse::Bottleneck(Box::new(self.bottleneck()?))),
+            MetaRequest::Bottleneck => {
+                Ok(MetaResponse::Bottleneck(Box::new(self.bottleneck(term)?)))
+            }
             MetaRequest::ReportRange(report) => {
                 self.report(vec![report]).await?;
                 Ok(MetaResponse::Done)

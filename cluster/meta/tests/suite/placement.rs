@@ -5,6 +5,7 @@ use base::meta_api::DiskState;
 use base::placement::{Action, PlacementMode, Step};
 use base::regions::PlacementRule;
 use base::{Key, NodeId, RangeId, Span};
+use meta::colocation::Obstacle;
 use meta::placement::{
     Goal, Health, Layout, NodeView, Pending, RangeView, ReadDemand, bottleneck, plan,
 };
@@ -291,8 +292,15 @@ fn run(model: &mut Model, words: &[&str]) -> String {
         ["factor", factor] => model.goal.factor = number(factor) as usize,
         ["mode", mode] => model.goal.mode = PlacementMode::parse(mode.as_bytes()).expect("a mode"),
         ["leases", "off"] => model.goal.has_read_leases = false,
-        ["bottleneck"] => {
-            let found = bottleneck(&model.layout, &model.goal);
+        ["bottleneck", obstacle @ ..] => {
+            let obstacle = obstacle.first().map(|name| match *name {
+                "hot_row" => Obstacle::HotRow { table: 16384 },
+                "no_common_key" => Obstacle::NoCommonKey,
+                "one_tenant" => Obstacle::OneTenant,
+                "ascending_keys" => Obstacle::AscendingKeys { table: 16384 },
+                other => panic!("no such obstacle: {other}"),
+            });
+            let found = bottleneck(&model.layout, &model.goal, &|_| obstacle);
             let lines = [format!("{}: {}", found.resource.name(), found.detail)]
                 .into_iter()
                 .chain(found.hint);
