@@ -8,7 +8,7 @@ use base::colocation::{
 use base::layout::{FIRST_USER_OID, index_prefix, index_span};
 use base::placement::{Action, PlacementMode, Reassignment, Step};
 use base::{Key, MonoTime, NodeId, RangeId, Span, SpanSet};
-use meta::colocation::{Colocator, Observation, Observations};
+use meta::colocation::{Colocator, Observation, Observations, Obstacle};
 use meta::placement::{Goal, Health, Layout, NodeView, Pending, RangeView, plan};
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -386,6 +386,30 @@ fn a_set_is_gathered_unless_disk_or_load_forbid_it() {
         ranges_with(|model| model.layout.nodes.iter_mut().for_each(|node| node.free_bytes = 2000)),
         4
     );
+}
+
+#[test]
+fn the_obstacle_to_more_writes_is_found() {
+    let obstacle = |written: fn(i32) -> Vec<Key>| {
+        let mut model = Model::split_apart();
+        model.commit(100, written);
+        model.round();
+        model.colocator.obstacle(&SpanSet::all())
+    };
+
+    let with_counter = |n| vec![key(0, n % TENANTS, 0), key(5, 1, 0)];
+    assert_eq!(obstacle(with_counter), Some(Obstacle::HotRow { table: oid(5) }));
+    assert_eq!(obstacle(unrelated_keys), Some(Obstacle::NoCommonKey));
+    assert_eq!(
+        obstacle(|n| vec![key(0, 7, n as u8), key(1, 7, n as u8)]),
+        Some(Obstacle::OneTenant)
+    );
+
+    let ascending = Some(Obstacle::AscendingKeys { table: oid(3) });
+    assert_eq!(obstacle(|n| vec![key(3, n, 0)]), ascending);
+    assert_eq!(obstacle(|n| vec![key(3, -n, 0)]), ascending);
+    assert_eq!(obstacle(|n| vec![key(3, n * 37 % 100, 0)]), None);
+    assert_eq!(obstacle(|n| vec![key(0, n % TENANTS, 0), key(1, n % TENANTS, n as u8)]), None);
 }
 
 #[test]
