@@ -266,8 +266,10 @@ release-packages: image
 	$(MAKE) dist dist-check SHARDDB=$(IMAGE)/root/usr/local/bin/sharddb
 	ls $(PACKAGES)/sharddb-*-manylinux_2_34_*.whl
 
+package-tests: export COMPRESSION := 1
+package-tests: export DPKG_DEB_COMPRESSOR_TYPE := gzip
 package-tests: tests
-	$(MAKE) dist dist-check containers SHARDDB=$(SHARDDB) PACKAGES=$(TARGET)/test-packages COMPRESSION=1 CHECKS='image compose'
+	$(MAKE) dist dist-check containers SHARDDB=$(SHARDDB) PACKAGES=$(TARGET)/test-packages CHECKS='image compose'
 
 install-check: deps
 	dist/check-cargo-install $(TARGET)/install-check
