@@ -167,7 +167,8 @@ impl Demo<'_> {
             ([verb @ ("cut" | "heal"), name], _) => self.set_cut_off(name, *verb == "cut"),
 
             (["kill", _], Some(at)) => {
-                let (mut child, _) = self.nodes[at]
+                // The input stays open until the node is dead, since its end would begin an orderly stop.
+                let (mut child, _input) = self.nodes[at]
                     .process
                     .take()
                     .ok_or_else(|| Failure::new("that node does not run"))?;
