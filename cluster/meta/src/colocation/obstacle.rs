@@ -2,7 +2,7 @@
 
 use super::Colocator;
 use base::colocation::CommitSample;
-use base::layout::split_key;
+use base::layout::{bucket_of, split_key};
 use base::{Key, SpanSet};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,6 +91,9 @@ fn passed_end(commits: &[Vec<Key>]) -> Option<&Key> {
         let (low, high) = bounds.entry(index_of(key)?).or_insert((key, key));
         (*low, *high) = (key.min(*low), key.max(*high));
     }
+
+    // Each hash bucket has an end of its own, and a split can part them.
+    bounds.retain(|_, (low, high)| bucket_of(low) == bucket_of(high));
 
     in_most(&commits[commits.len() - quarter..], |key| {
         let (low, high) = *bounds.get(&index_of(key)?)?;

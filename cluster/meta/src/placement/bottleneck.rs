@@ -73,10 +73,14 @@ fn hint_for_writes(
     range: &RangeView,
     obstacle: FindObstacle<'_>,
 ) -> String {
-    // Where each node has its share, the parts of an affinity set are no obstacle.
-    let is_spread =
-        layout.shards() >= goal.factor && range.demand.write_load < 2 * layout.write_share();
-    if let Some(obstacle) = obstacle(range).filter(|_| !is_spread) {
+    // Among fewer than three nodes, twice a node's share would be all writes.
+    let writes: u64 = layout.ranges.iter().map(|own| own.demand.write_load).sum();
+    let share = layout.write_share().min(writes / 3);
+    let is_spread = layout.shards() >= goal.factor && range.demand.write_load < 2 * share;
+
+    // Where each node has its share, the parts of an affinity set or of an index are no obstacle. A hot row has no parts.
+    let is_in_way = |found: &Obstacle| !is_spread || matches!(found, Obstacle::HotRow { .. });
+    if let Some(obstacle) = obstacle(range).filter(is_in_way) {
         return format!(
             "Another node would raise the rate of writes only by taking clients off node {}. {}",
             range.leader.0,
@@ -114,7 +118,7 @@ fn explain(obstacle: Obstacle) -> String {
                 .into()
         }
         Obstacle::AscendingKeys { table } => format!(
-            "Most commits insert at one end of an index of the table with OID {table}. Give that index hash buckets."
+            "Most commits insert at one end of an index of the table with OID {table}. Give that index hash buckets, or more of them."
         ),
     }
 }

@@ -5,7 +5,7 @@ use base::codec::{Direction, Since, put_i32, put_i64, put_present};
 use base::colocation::{
     ColocationReport, CommitSample, KeyForm, LeadingColumn, NewIndex, TableKeys,
 };
-use base::layout::{FIRST_USER_OID, index_prefix, index_span};
+use base::layout::{FIRST_BUCKET, FIRST_USER_OID, INDEX_PREFIX_LEN, index_prefix, index_span};
 use base::placement::{Action, PlacementMode, Reassignment, Step};
 use base::{Key, MonoTime, NodeId, RangeId, Span, SpanSet};
 use meta::colocation::{Colocator, Observation, Observations, Obstacle};
@@ -409,6 +409,14 @@ fn the_obstacle_to_more_writes_is_found() {
     assert_eq!(obstacle(|n| vec![key(3, n, 0)]), ascending);
     assert_eq!(obstacle(|n| vec![key(3, -n, 0)]), ascending);
     assert_eq!(obstacle(|n| vec![key(3, n * 37 % 100, 0)]), None);
+
+    fn in_bucket(bucket: u8, n: i32) -> Key {
+        let mut bytes = key(3, n, 0).to_vec();
+        bytes.insert(INDEX_PREFIX_LEN, FIRST_BUCKET + bucket);
+        bytes.into()
+    }
+    assert_eq!(obstacle(|n| vec![in_bucket(1, n)]), ascending);
+    assert_eq!(obstacle(|n| vec![in_bucket(0, n), in_bucket(1, n)]), None);
     assert_eq!(obstacle(|n| vec![key(0, n % TENANTS, 0), key(1, n % TENANTS, n as u8)]), None);
 }
 
