@@ -7,7 +7,7 @@ use base::meta_api::DiskState;
 use base::placement::{Bottleneck, PlacementMode, Resource};
 
 /// A node that uses so many percent of its processors is saturated.
-const SATURATED: u8 = 80;
+pub(super) const SATURATED: u8 = 80;
 /// It stands out with so many more than the mean of the others.
 const MARGIN: usize = 20;
 

@@ -3,6 +3,7 @@
 
 use super::Round;
 use super::balance::{TOLERANCE, TRANSFERS_MAX, is_uneven};
+use super::bottleneck::SATURATED;
 use super::layout::{Health, Layout, RangeView, Reason};
 use super::tally::Holder;
 use base::placement::Action;
@@ -54,6 +55,7 @@ impl<'a> Round<'a> {
             if self.tally.transfers >= transfers_max
                 || !self.is_ready(range)
                 || self.tally.node(range.leader).view.health != Health::Slow
+                || self.slows_its_leader(range, layout)
             {
                 continue;
             }
@@ -70,6 +72,16 @@ impl<'a> Round<'a> {
                 self.take(range, Action::Transfer(node), Reason::Slow(range.leader));
             }
         }
+    }
+
+    /// True if a range has most of the cluster's load, and would make its next leader slow too. The signs are that it
+    /// saturates this one, or that an earlier one is still marked as slow.
+    fn slows_its_leader(&self, range: &RangeView, layout: &Layout) -> bool {
+        let is_slow = |node: &&NodeId| self.tally.node(**node).view.health == Health::Slow;
+        let has_followed = 2 * range.voters.iter().filter(is_slow).count() > range.voters.len();
+        let is_saturated = self.tally.node(range.leader).view.processor_percent >= SATURATED;
+        (has_followed || is_saturated)
+            && 2 * range.load > data_ranges(layout).map(|own| own.load).sum()
     }
 
     /// Brings leaders to their dominant gateways, and the main range to the oracle, as far as those have room.
