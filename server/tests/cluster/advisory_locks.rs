@@ -48,6 +48,31 @@ async fn one_session_of_the_cluster_holds_a_lock() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_who_share_a_lock_block_its_waiter() {
+    let cluster = Cluster::start(3).await;
+    let mut holders = Vec::new();
+    for node in [0, 1, 1, 2] {
+        let client = cluster.client(node).await;
+        run(&client, "SELECT pg_advisory_lock_shared(7)").await;
+        holders.push((value(&client, "SELECT pg_backend_pid()").await, client));
+    }
+    holders.sort_by_key(|(pid, _)| pid.parse::<i32>().expect("a number"));
+
+    // The waiter shares the lock too, and does not block itself.
+    let (pid, waiter) = holders.remove(1);
+    let waiting = tokio::spawn(async move { run(&waiter, "SELECT pg_advisory_lock(7)").await });
+    let observer = cluster.client(0).await;
+    let blockers = format!("SELECT array_to_string(pg_blocking_pids({pid}), ' ')");
+    while !holders.is_empty() {
+        let pids: Vec<&str> = holders.iter().map(|(pid, _)| pid.as_str()).collect();
+        let are_named = async || value(&observer, &blockers).await == pids.join(" ");
+        eventually("all holders are named", are_named).await;
+        run(&holders.remove(0).1, "SELECT pg_advisory_unlock_shared(7)").await;
+    }
+    waiting.await.expect("no panic");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_sessions_that_try_at_once_one_gets_each_lock() {
     let cluster = Cluster::start(3).await;
     let mut tries = Vec::new();

@@ -76,6 +76,7 @@ pub enum Wait {
 #[derive(Clone, Debug, Default, Encode, Decode)]
 pub struct Locks {
     pub tables: Vec<(Oid, u8)>,
+    /// Sorted. True for a shared one.
     pub advisory: Vec<(AdvisoryKey, bool)>,
     /// The transactions that have locked its rows.
     pub behind_txns: Vec<TxnId>,
@@ -297,6 +298,17 @@ impl Sessions {
                         && conflicts(lock, fence.lock.number())
                 });
                 pids.extend(holds.then(|| pid(owner)));
+            }
+            // A refusal names only one of those who share a lock.
+            (refuser, Some(Wait::Advisory(key, is_shared))) => {
+                let holds = |other: &SessionReport, is_shared| {
+                    other.locks.advisory.binary_search(&(key, is_shared)).is_ok()
+                };
+                let holders = self.all.iter().filter(|other| {
+                    other.id != waiter.id
+                        && (holds(other, false) || !is_shared && holds(other, true))
+                });
+                pids.extend(holders.map(|other| other.pid).chain(refuser.map(pid)));
             }
             (Some(owner), _) => pids.push(pid(owner)),
             (None, Some(Wait::Table(table, lock))) => {
