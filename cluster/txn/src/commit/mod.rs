@@ -44,7 +44,7 @@ use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 pub(crate) use batches::Batches;
 pub(crate) use commit_ids::CommitIds;
-use futures::future::{Either, select};
+use futures::future::{Either, FutureExt, select};
 use job::{CommitJob, Done, Next};
 use large_values::{ChunkWait, is_chunk};
 pub use prepared::PreparedTxn;
@@ -61,6 +61,17 @@ use std::time::Duration;
 /// How long a commit itself waits for another transaction's lock. After that it returns to its
 /// caller and waits there, where the wait can be cancelled.
 const COMMIT_LOCK_WAIT: Duration = Duration::from_millis(500);
+
+/// Drops the work, and fails with `Cancelled`, if the interrupt comes first.
+fn unless_interrupted<T>(
+    work: impl Future<Output = KvResult<T>> + Unpin,
+    interrupt: impl Future<Output = ()> + Unpin,
+) -> impl Future<Output = KvResult<T>> {
+    select(work, interrupt).map(|first| match first {
+        Either::Left((result, _)) => result,
+        Either::Right(_) => Err(KvError::Cancelled),
+    })
+}
 
 impl Txn {
     /// Commits the transaction and returns its timestamp, or `None` if it wrote nothing. Once
@@ -98,19 +109,13 @@ impl Txn {
         }
 
         if self.has_spilled() {
-            match select(self.spill_rest(), interrupt.as_mut()).await {
-                Either::Left((spilled, _)) => spilled?,
-                Either::Right(_) => return Err(KvError::Cancelled),
-            }
+            unless_interrupted(self.spill_rest(), interrupt.as_mut()).await?;
         }
         let (has_spilled, has_effect) = (self.spilled.is_some(), self.has_effect());
 
         // A transaction that writes nothing is valid at its snapshot, so only its locks may need a check.
         if !has_effect && self.requires_locks && self.has_cached_locks() {
-            match select(Box::pin(self.end_cached_locks()), interrupt.as_mut()).await {
-                Either::Left((ended, _)) => ended?,
-                Either::Right(_) => return Err(KvError::Cancelled),
-            }
+            unless_interrupted(Box::pin(self.end_cached_locks()), interrupt.as_mut()).await?;
         }
         if !has_effect && !self.has_locks_to_check() {
             // Without an id it has no locks to wait for, and its drop does the rest.
@@ -122,24 +127,24 @@ impl Txn {
 
         // A commit across ranges would give its row locks up to wait for an inserted key.
         if self.is_last_attempt && !has_spilled && self.locks.needs_any() {
-            match select(Box::pin(self.check_inserts()), interrupt.as_mut()).await {
-                Either::Left((checked, _)) => checked?,
-                Either::Right(_) => return Err(KvError::Cancelled),
-            }
+            unless_interrupted(Box::pin(self.check_inserts()), interrupt.as_mut()).await?;
         }
 
         let leased = self.enter_buffered_tables();
         if !leased.is_empty() {
-            match select(Box::pin(self.revoke_leases(leased)), interrupt.as_mut()).await {
-                Either::Left((revoked, _)) => revoked?,
-                Either::Right(_) => return Err(KvError::Cancelled),
-            }
+            unless_interrupted(Box::pin(self.revoke_leases(leased)), interrupt.as_mut()).await?;
         }
 
-        let mut txn = match select(pin!(self.ensure_id()), interrupt.as_mut()).await {
-            Either::Left((id, _)) => id?,
-            Either::Right(_) => return Err(KvError::Cancelled),
-        };
+        self.commit_when_unlocked(interrupt).await.map(Some)
+    }
+
+    /// Runs the commit, and again after each wait for another transaction's lock.
+    async fn commit_when_unlocked(
+        &mut self,
+        mut interrupt: Pin<&mut impl Future<Output = ()>>,
+    ) -> KvResult<Timestamp> {
+        let (has_spilled, has_effect) = (self.spilled.is_some(), self.has_effect());
+        let mut txn = unless_interrupted(pin!(self.ensure_id()), interrupt.as_mut()).await?;
         self.count_as_running(txn);
 
         let mut awaited = AwaitedKey::default();
@@ -165,7 +170,7 @@ impl Txn {
                 Err(KvError::Ambiguous(_)) if !has_effect => {
                     return Err(KvError::TxnAborted { txn });
                 }
-                result => return result.map(Some),
+                result => return result,
             };
 
             if self.core.env.clock.now().since(awaited.since(&key, begun)) >= self.lock_wait() {
@@ -174,10 +179,7 @@ impl Txn {
 
             // The wait for the lock can be cancelled, unlike the commit.
             let waiting = self.wait_to_commit(key, done.next);
-            match select(waiting, interrupt.as_mut()).await {
-                Either::Left((id, _)) => txn = id?,
-                Either::Right(_) => return Err(KvError::Cancelled),
-            }
+            txn = unless_interrupted(waiting, interrupt.as_mut()).await?;
         }
     }
 
