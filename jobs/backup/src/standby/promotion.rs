@@ -121,7 +121,7 @@ impl Promoted {
         let mut warnings = Vec::new();
         if matches!(still_writes, Some(Ok(true))) {
             warnings.push(warning(format!(
-                "the old primary still writes: what it commits after {} is missing here",
+                "the old primary is still running: what it commits after {} is missing here",
                 shown(self.time())
             )));
         }

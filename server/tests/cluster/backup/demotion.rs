@@ -122,7 +122,7 @@ async fn a_promotion_warns_of_a_primary_that_still_writes() {
     run(&primary, &backup).await;
 
     let warnings = promote(&second, &["--no-catch-up"])["warnings"].to_string();
-    assert!(warnings.contains("the old primary still writes"), "{warnings}");
+    assert!(warnings.contains("the old primary is still running"), "{warnings}");
 
     // Without a continuous backup, the next call finds the mark.
     eventually("the mark", async || dir.path().join("PROMOTED").exists()).await;
