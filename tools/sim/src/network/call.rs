@@ -56,6 +56,7 @@ impl Network {
             self.state.lock().calls.commit_messages += 1;
         }
 
+        *self.state.lock().calls.range_requests.entry(from).or_default() += 1;
         if request.txn.is_some() {
             *self.state.lock().calls.txn_messages.entry(from).or_default() += 1;
         }
@@ -67,6 +68,10 @@ impl Network {
         self.call((from, to), request, timeout, |endpoint, request| {
             endpoint.node.serve_range(request)
         })
+    }
+
+    pub(crate) fn range_requests(&self, node: NodeId) -> u64 {
+        self.state.lock().calls.range_requests.get(&node).copied().unwrap_or_default()
     }
 
     pub(crate) fn txn_messages(&self, node: NodeId) -> u64 {

@@ -12,7 +12,9 @@ pub(super) struct Calls {
     next: u64,
     /// How many messages commits across ranges have sent, their cleanup included.
     pub(super) commit_messages: u64,
-    /// How many each node has sent to ranges for transactions that lock or write.
+    /// How many each node has sent to ranges.
+    pub(super) range_requests: BTreeMap<NodeId, u64>,
+    /// Those among them for transactions that lock or write.
     pub(super) txn_messages: BTreeMap<NodeId, u64>,
     /// Their callers, who wait for an answer.
     pub(super) waiting: BTreeMap<u64, Call>,

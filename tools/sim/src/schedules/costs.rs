@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `sql TEXT` | runs it, and shows its rows |
 //! | `split` | gives each table and index a range of its own |
-//! | `placement` | begins anew, with a cluster that places its data by itself, in ranges of 30 kB |
+//! | `placement [NODES]` | begins anew, with a cluster that places its data by itself, in ranges of 30 kB; 3 nodes can hold replicas |
 //! | `place SECONDS` | lets it do so for this long, beside 20 transactions a second if there are steps, and then stops it |
 //! | `crossing` | runs the transaction 24 times, keeps its steps, and shows how many commits have crossed ranges |
 //! | `step TEXT` | adds a statement to the transaction; `:i` is the number of the run |
@@ -13,6 +13,7 @@
 //! | `together` | gives all tables one range, led by another node than meta |
 //! | `delegate HOW` | lets the next `count` delegate, with its steps as one `query`, a `pipeline` or `singly` |
 //! | `count` | runs the transaction several times, and shows the least of each count |
+//! | `totals` | the same with its steps sent one by one, for the work of all nodes: requests to ranges, entries, and keys that replicas write |
 //! | `hold TEXT` | runs it in another transaction, which stays open |
 //! | `beside TEXT` | sets the write that another node commits before each run of `follower` |
 //! | `follower HOW…` | counts on a follower of the tables, with its steps sent one by one, `prepared`, `unprepared`, or `limited` to their first row |
@@ -36,6 +37,9 @@ const RUNS: u32 = 4;
 /// Runs of `follower`. The first ones obtain read leases, and do not count.
 const FOLLOWER_RUNS: u32 = 24;
 
+/// Runs of `totals`. One of them has to fall between the rounds of all background work.
+const TOTALS_RUNS: u32 = 24;
+
 /// Far more than all round trips of a transaction, so its duration tells the number of syncs.
 const SYNC_TIME: Duration = Duration::from_millis(200);
 
@@ -49,11 +53,11 @@ pub struct CostScript {
 impl CostScript {
     /// The seed only varies delays.
     pub fn start(seed: u64) -> CostScript {
-        CostScript::start_with(seed, Theme::Plain)
+        CostScript::start_with(seed, PROXY, Theme::Plain)
     }
 
-    fn start_with(seed: u64, theme: Theme) -> CostScript {
-        let script = Script::start_with(seed, Scenario::Schema, theme);
+    fn start_with(seed: u64, nodes: u64, theme: Theme) -> CostScript {
+        let script = Script::start_nodes(seed, nodes, Scenario::Schema, theme);
         let own = script.clone();
         let client = script.block_on(async move {
             let mut connection = own.connect(PROXY).await;
@@ -76,7 +80,8 @@ impl CostScript {
     pub fn run(&mut self, words: &[&str]) -> String {
         let (command, text) = (words[0].to_owned(), words[1..].join(" "));
         if command == "placement" {
-            *self = CostScript::start_with(self.seed, Theme::Colocation);
+            let holders: u64 = words.get(1).map_or(3, |nodes| nodes.parse().expect("a number"));
+            *self = CostScript::start_with(self.seed, holders + 1, Theme::Colocation);
         }
 
         let mut client = self.client.take().expect("no command has failed");
@@ -131,6 +136,7 @@ impl Client {
             "together" => self.together().await,
             "delegate" => self.sending = Some(text),
             "count" => return self.count().await,
+            "totals" => return self.totals().await,
             "hold" => {
                 let holder = self.holder.insert(self.script.connect(PROXY).await);
                 holder.run(&format!("BEGIN; {text}")).await.expect(&text);
@@ -268,6 +274,29 @@ impl Client {
         }
         let [trips, draws, entries, syncs] = least;
         format!("round trips {trips}, draws {draws}, entries {entries}, syncs {syncs}")
+    }
+
+    async fn totals(&mut self) -> String {
+        let (steps, mut least) = (std::mem::take(&mut self.steps), [u64::MAX; 3]);
+        for run in 1..=TOTALS_RUNS {
+            let before = self.counters();
+            self.send(&steps, Some("singly"), run).await.expect(&steps[0]);
+
+            // Time for the cleanup.
+            self.script.sleep(200).await;
+            let after = self.counters();
+            least = std::array::from_fn(|at| least[at].min(after[at] - before[at]));
+        }
+        let [requests, entries, keys] = least;
+        format!("requests {requests}, entries {entries}, keys {keys}")
+    }
+
+    /// See `totals`.
+    fn counters(&self) -> [u64; 3] {
+        let cluster = &self.script.cluster;
+        let nodes = cluster.ids().into_iter().filter_map(|id| cluster.network.endpoint(id));
+        let keys = nodes.map(|endpoint| endpoint.node.disk.keys_written()).sum();
+        [cluster.network.range_requests(NodeId(PROXY)), self.entries(), keys]
     }
 
     /// Messages are those to ranges from the first lock on. A query is local if it sends no request.

@@ -70,6 +70,11 @@ impl Script {
     }
 
     pub(super) fn start_with(seed: u64, scenario: Scenario, theme: Theme) -> Script {
+        Script::start_nodes(seed, PROXY, scenario, theme)
+    }
+
+    /// The nodes after [`PROXY`] have no replicas at the start.
+    pub(super) fn start_nodes(seed: u64, nodes: u64, scenario: Scenario, theme: Theme) -> Script {
         let executor = Executor::new(seed);
         let mut limits = Limits {
             shrink: 1,
@@ -82,7 +87,7 @@ impl Script {
             gc_thresholds: Default::default(),
         };
         limits.adapt(theme.into());
-        let cluster = Cluster::start(&executor, (PROXY, 3), limits, (scenario, theme.into()));
+        let cluster = Cluster::start(&executor, (nodes, 3), limits, (scenario, theme.into()));
 
         let script = Script { cluster };
         let own = script.clone();
