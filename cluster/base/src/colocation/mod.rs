@@ -18,6 +18,9 @@ pub const COMMIT_COST: u32 = 2;
 pub const CROSSING_COST: u32 = 4;
 /// A transaction asks each further range at least once, and a request to another node costs so much more.
 pub const REMOTE_COST: u32 = 2;
+/// What each further range of a commit costs the nodes that do not lead it. It is fitted to the measured
+/// growth of the forum (`docs/design/placement.md#dividing-a-set-for-its-writes`).
+pub const FOLLOWERS_COST: u32 = 6;
 
 /// A commit of more keys is bulk work, which gains little from a single range.
 pub const SMALL_COMMIT_KEYS: usize = 128;

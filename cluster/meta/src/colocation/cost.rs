@@ -3,7 +3,7 @@
 use super::owners::Owners;
 use crate::placement::{Goal, Layout, ReadDemand};
 use base::MonoTime;
-use base::colocation::{COMMIT_COST, CROSSING_COST, CommitSample, REMOTE_COST};
+use base::colocation::{COMMIT_COST, CROSSING_COST, CommitSample, FOLLOWERS_COST, REMOTE_COST};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Ranges stay apart if their busiest leader has less than this share of what a single one would have.
@@ -68,7 +68,8 @@ impl CommitRates {
             remote += rate * (used.intersection(ranges).count() - 1) as f64;
         }
 
-        let (mut sum, mut busiest) = (remote * f64::from(REMOTE_COST), 0.0_f64);
+        let further_range = REMOTE_COST + if is_set { FOLLOWERS_COST } else { 0 };
+        let (mut sum, mut busiest) = (remote * f64::from(further_range), 0.0_f64);
         for (range, (commits, cost)) in each {
             let range = &layout.ranges[range];
             let others = match is_set {

@@ -389,6 +389,30 @@ fn a_set_is_gathered_unless_disk_or_load_forbid_it() {
 }
 
 #[test]
+fn a_busy_set_stays_apart_only_on_enough_nodes() {
+    let ranges_on = |nodes: u64| {
+        let mut model = Model::split_apart();
+        (model.goal.range_bytes_max, model.goal.range_load_max) = (200, 10);
+        let node = model.layout.nodes[0].clone();
+        let node = |id: u64| NodeView { id: NodeId(id), zone: id.to_string(), ..node.clone() };
+        model.layout.nodes = (1..=nodes).map(node).collect();
+
+        // Each commit takes a few locks, and writes three of six ranges.
+        model.layout.ranges.iter_mut().for_each(|range| range.demand.write_load = 305);
+        for _ in 0..40 {
+            model.commit(200, |n| {
+                [unrelated_keys(n), vec![key(5, (3 * n + n / TENANTS) % TENANTS, 0)]].concat()
+            });
+            model.round();
+        }
+        model.holders(&[3, 4, 5], 0..TENANTS).len()
+    };
+
+    assert_eq!(ranges_on(5), 1);
+    assert!(ranges_on(9) >= 3);
+}
+
+#[test]
 fn the_obstacle_to_more_writes_is_found() {
     let obstacle = |written: fn(i32) -> Vec<Key>| {
         let mut model = Model::split_apart();

@@ -392,6 +392,35 @@ mod tests {
         assert_eq!(cut(9, |n| n), None, "every commit would still reach the last ranges");
     }
 
+    /// The cut for replies, which write table 1 without a lock, lock two rows of 2 and one of 3, and insert into 4 and 5.
+    fn cut_for_replies(leaders: u32, id: fn(u32) -> u32) -> Option<[bool; 5]> {
+        let samples = (0..72).flat_map(|n| {
+            let [entry, author, reader, topic] = [(1, 3), (2, 5), (2, 7), (3, 11)]
+                .map(|(table, step)| key(table, scattered(n * step), 0));
+            let [post, notice] = [4, 5].map(|table| key(table, id(n), 0));
+            let locks = [&post, &topic, &topic, &author, &author, &notice, &reader]
+                .map(|key| Sample { keys: vec![key.clone()], kind: RequestKind::Lock });
+            let keys = vec![entry, author, reader, topic, post, notice];
+            locks.into_iter().chain([Sample { keys, kind: RequestKind::Commit }])
+        });
+        let request = set_of(&[1, 2, 3, 4, 5], leaders);
+        let cut = by_writes(samples.collect(), &SpanSet::all(), &request, &start)?;
+        Some([1, 2, 3, 4, 5].map(|table| cut.contains(&key(table, 500, 0))))
+    }
+
+    #[test]
+    fn the_ends_of_indexes_stay_with_the_entries_that_need_no_lock() {
+        let parents = Some([false, true, true, false, false]);
+        assert_eq!(cut_for_replies(9, |n| n), parents);
+        assert_eq!(cut_for_replies(9, |n| 999 - n), parents, "descending keys");
+        assert_eq!(cut_for_replies(9, |n| n / 3 + n % 3 * 4), parents, "blocks of a sequence");
+    }
+
+    #[test]
+    fn a_set_stays_whole_if_its_followers_would_lose_what_its_leader_gains() {
+        assert_eq!(cut_for_replies(6, |n| n), None);
+    }
+
     #[test]
     fn hash_buckets_are_spread_although_their_keys_ascend() {
         let entry = |n: u32| {
