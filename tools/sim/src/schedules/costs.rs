@@ -9,6 +9,7 @@
 //! | `crossing` | runs the transaction 24 times, keeps its steps, and shows how many commits have crossed ranges |
 //! | `step TEXT` | adds a statement to the transaction; `:i` is the number of the run |
 //! | `steps N TEXT` | the same N times; `:n` counts them |
+//! | `forget` | drops the steps |
 //! | `hot_row NODE…` | queues writers of one row that also write a range on each of these nodes; shows the cost of one, rounded down |
 //! | `together` | gives all tables one range, led by another node than meta |
 //! | `delegate HOW` | lets the next `count` delegate, with its steps as one `query`, a `pipeline` or `singly` |
@@ -37,8 +38,11 @@ const RUNS: u32 = 4;
 /// Runs of `follower`. The first ones obtain read leases, and do not count.
 const FOLLOWER_RUNS: u32 = 24;
 
-/// Runs of `totals`. One of them has to fall between the rounds of all background work.
+/// Runs of `totals`, so that some fall between the rounds of the background work.
 const TOTALS_RUNS: u32 = 24;
+
+/// How often Raft writes its state depends on the delays, so keys are counted in steps of this many.
+const KEYS_STEP: u64 = 20;
 
 /// Far more than all round trips of a transaction, so its duration tells the number of syncs.
 const SYNC_TIME: Duration = Duration::from_millis(200);
@@ -149,6 +153,7 @@ impl Client {
                     text.split(' ').map(|node| node.parse().expect("a node")).collect();
                 return super::announcements::hot_row_costs(&self.script, &leaders).await;
             }
+            "forget" => self.steps.clear(),
             "step" => self.steps.push(text),
             "steps" => {
                 let (times, text) = text.split_once(' ').expect("a number and a statement");
@@ -288,7 +293,8 @@ impl Client {
             least = std::array::from_fn(|at| least[at].min(after[at] - before[at]));
         }
         let [requests, entries, keys] = least;
-        format!("requests {requests}, entries {entries}, keys {keys}")
+        let keys = keys / KEYS_STEP * KEYS_STEP;
+        format!("requests {requests}, entries {entries}, keys {keys} to {}", keys + KEYS_STEP - 1)
     }
 
     /// See `totals`.
