@@ -182,11 +182,19 @@ async fn a_queue_is_not_read_from_its_start_again() {
     rows(&client, table).await;
     rows(&client, "SELECT sharddb.split_table('q', 100)").await;
 
-    for order in ["id", "id DESC", "at", "at DESC"] {
+    // A read under a lease counts only the rows that it returns, however many it has stepped over.
+    rows(&client, "SET sharddb.disabled_shortcuts = read_lease").await;
+
+    let (low, high) = ("id < 300", "id > 4700");
+    for (order, head) in [("id", low), ("id DESC", high), ("at", high), ("at DESC", low)] {
         let pop = format!("DELETE FROM q WHERE id = (SELECT id FROM q ORDER BY {order} LIMIT 1)");
-        let many = format!("DELETE FROM q WHERE id NOT BETWEEN 300 AND 4700; {pop}; {pop}; {pop}");
-        let (read, plan) = read_in_plan(&client, &format!("{many}; {EXPLAIN} {pop}")).await;
-        assert!((1..=20).contains(&read), "{plan}");
+
+        // A scan cannot tell that the deletions at the other end are far off, and reads 32 rows ahead for them.
+        for (deleted, most) in [(head, 20), ("id NOT BETWEEN 300 AND 4700", 34)] {
+            let many = format!("DELETE FROM q WHERE {deleted}; {pop}; {pop}; {pop}");
+            let (read, plan) = read_in_plan(&client, &format!("{many}; {EXPLAIN} {pop}")).await;
+            assert!((2..=most).contains(&read), "{plan}");
+        }
     }
 }
 
