@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `sql TEXT` | runs it, and shows its rows |
 //! | `split` | gives each table and index a range of its own |
-//! | `placement [NODES]` | begins anew, with a cluster that places its data by itself, in ranges of 30 kB; 3 nodes can hold replicas |
+//! | `placement [NODES]` | begins anew, with a cluster that places its data by itself, in ranges of 30 kB; so many nodes hold replicas, by default three |
 //! | `place SECONDS` | lets it do so for this long, beside 20 transactions a second if there are steps, and then stops it |
 //! | `crossing` | runs the transaction 24 times, keeps its steps, and shows how many commits have crossed ranges |
 //! | `step TEXT` | adds a statement to the transaction; `:i` is the number of the run |
