@@ -189,11 +189,11 @@ async fn a_queue_is_not_read_from_its_start_again() {
     for (order, head) in [("id", low), ("id DESC", high), ("at", high), ("at DESC", low)] {
         let pop = format!("DELETE FROM q WHERE id = (SELECT id FROM q ORDER BY {order} LIMIT 1)");
 
-        // A scan cannot tell that the deletions at the other end are far off, and reads 32 rows ahead for them.
-        for (deleted, most) in [(head, 20), ("id NOT BETWEEN 300 AND 4700", 34)] {
+        // A scan cannot tell that the deletions at the other end are far off.
+        for deleted in [head, "id NOT BETWEEN 300 AND 4700"] {
             let many = format!("DELETE FROM q WHERE {deleted}; {pop}; {pop}; {pop}");
             let (read, plan) = read_in_plan(&client, &format!("{many}; {EXPLAIN} {pop}")).await;
-            assert!((2..=most).contains(&read), "{plan}");
+            assert!((2..=20).contains(&read), "{plan}");
         }
     }
 }

@@ -114,9 +114,10 @@ impl Txn {
             if request.span.is_empty() {
                 break None;
             }
-            let passed = page.rows_read + u64::from(has_skipped);
-            let mut part =
-                self.scanner(plan).past_deleted(&request, passed).in_copy(&request, copy)?;
+            let mut part = self
+                .scanner(plan)
+                .past_deleted(&request, page.rows_read, has_skipped)
+                .in_copy(&request, copy)?;
             self.note_deleted(&whole, &request, &part);
             if copy.is_shared {
                 self.note_read(&request_part(&request, part.resume.as_ref()));
@@ -153,8 +154,7 @@ impl Txn {
         let mut backoff = Backoff::default();
         loop {
             let plan = self.plan_read(&request.span, 1).await?;
-            let passed = page.rows_read + u64::from(has_skipped);
-            let scanner = self.scanner(plan).past_deleted(&request, passed);
+            let scanner = self.scanner(plan).past_deleted(&request, page.rows_read, has_skipped);
             let mut part = match scanner.one_range(&request).await {
                 Ok(part) => part,
                 Err(Failed::Recut { .. }) => {

@@ -19,7 +19,10 @@ use base::{Key, KvResult, RowFlow, Span};
 const ROWS_BETWEEN_CHECKS: usize = 1_024;
 
 /// Further deletions may lie far off, so a page expects no more than so many times the rows before it.
-const DELETED_GROWTH: usize = 32;
+const DELETED_GROWTH: u64 = 32;
+
+/// Behind a skipped span lie the rows that were deleted since the last scan: about as many as that one asked for.
+const DELETED_AFTER_SKIP_MIN: u64 = 8;
 
 /// Scans at one snapshot.
 pub(super) struct Scanner<'a> {
@@ -197,12 +200,20 @@ impl Scanner<'_> {
     }
 
     /// For the rest of a scan whose rows so far were all deleted by the transaction, as at the head of a queue.
-    pub(super) fn past_deleted(mut self, request: &TxnScan, rows_read: u64) -> Self {
-        if rows_read > 0 && request.limit_rows > 0 {
+    pub(super) fn past_deleted(
+        mut self,
+        request: &TxnScan,
+        rows_read: u64,
+        has_skipped: bool,
+    ) -> Self {
+        let expected = match rows_read {
+            0 if has_skipped => request.limit_rows.max(DELETED_AFTER_SKIP_MIN),
+            _ => rows_read * DELETED_GROWTH,
+        };
+        if expected > 0 && request.limit_rows > 0 {
             let own = self.changes(&request.span, request.reverse);
-            let deleted = own
-                .take(rows_read as usize * DELETED_GROWTH)
-                .take_while(|(_, change)| change.value().is_none());
+            let deleted =
+                own.take(expected as usize).take_while(|(_, change)| change.value().is_none());
             self.deleted = deleted.count() as u64;
         }
         self
