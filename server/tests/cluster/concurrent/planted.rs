@@ -57,12 +57,15 @@ impl<'a> Bench<'a> {
     }
 }
 
+/// The number of the event in which the first COMMIT is sent.
+fn first_commit(trace: &Trace) -> usize {
+    trace.calls().iter().find(|own| own.statement.kind == "COMMIT").expect("a commit").sent
+}
+
 /// From the first COMMIT on, b and c have each other's fate. They run the same statements.
 fn with_waiters_swapped(trace: &Trace) -> Trace {
     let mut swapped = trace.clone();
-    let calls = trace.calls();
-    let commit = calls.iter().find(|own| own.statement.kind == "COMMIT").expect("a commit");
-    for event in &mut swapped.events[commit.sent..] {
+    for event in &mut swapped.events[first_commit(trace)..] {
         let other = |session| if session == 1 || session == 2 { 3 - session } else { session };
         let mut entries: Vec<_> = std::mem::take(event).into_values().collect();
         entries.iter_mut().for_each(|(own, _)| own.session = other(own.session));
@@ -119,7 +122,12 @@ async fn an_abort_needs_a_cause() {
     let mut bench =
         Bench::new(&server, &spec, "queue/primary/committed/update/update/update").await;
     let ours = bench.failing(4, "SELECT FROM parent WHERE id = 1 FOR UPDATE;", DEADLOCK).await;
-    bench.finds(&with_waiters_swapped(&ours), "update: no deadlock -> 40P01").await;
+
+    // The traces have to part at a choice. On a busy machine, PostgreSQL may already have served its waiters in another order.
+    let turn = first_commit(&ours);
+    let is_same_order = ours.events[turn] == bench.theirs.events[turn];
+    let ours = if is_same_order { with_waiters_swapped(&ours) } else { ours };
+    bench.finds(&ours, "update: no deadlock -> 40P01").await;
 }
 
 #[tokio::test]
