@@ -101,6 +101,24 @@ impl WriteBatch {
         self.keyspaces |= other.keyspaces;
     }
 
+    /// A batch with some of its writes.
+    pub(crate) fn filtered(&self, keeps: impl Fn(Keyspace, BatchOp<'_>) -> bool) -> WriteBatch {
+        let (mut kept, mut sources) =
+            (WriteBatch::with_capacity(self.bytes()), self.sources.iter().peekable());
+        for (place, (keyspace, op)) in self.iter().enumerate() {
+            while let Some((_, entry)) = sources.next_if(|(from, _)| *from <= place) {
+                kept.note_source(entry.clone());
+            }
+            match op {
+                _ if !keeps(keyspace, op) => {}
+                BatchOp::Put(key, value) => kept.put(keyspace, key, value),
+                BatchOp::Delete(key) => kept.delete(keyspace, key),
+                BatchOp::DeleteRange(lower, upper) => kept.delete_range(keyspace, lower, upper),
+            }
+        }
+        kept
+    }
+
     /// Empties the batch and keeps its memory, unless that is much.
     pub fn clear(&mut self) {
         self.buffer.clear();

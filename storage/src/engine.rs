@@ -5,6 +5,7 @@ use crate::cache::pages::Loads;
 use crate::counts::{Event, ReadCounts};
 use crate::damage::DamageLog;
 use crate::holes;
+use crate::intent_buffer::{IntentView, is_intent};
 use crate::memory::{MemDisk, MemEngine};
 use crate::rocks::RocksEngine;
 use crate::snapshot::Source;
@@ -63,7 +64,8 @@ impl Engine {
     fn new(inner: Inner, caches: Arc<Caches>, is_replicated: bool) -> StorageResult<Engine> {
         let (is_replicated, gate) = (Arc::new(is_replicated.into()), Arc::default());
         let engine = Engine { inner, caches, is_replicated, gate };
-        engine.load_holes().map(|()| engine)
+        engine.load_holes()?;
+        engine.caches.intents.recover(&engine).map(|()| engine)
     }
 
     /// Gives the block cache what the others leave of [`EngineOptions::lent_cache_bytes`]. This may be slow. Call it every few seconds.
@@ -88,27 +90,32 @@ impl Engine {
     /// Pins the present state.
     pub fn snapshot(&self) -> Snapshot {
         self.caches.counters.count(Event::Snapshot);
-        Snapshot::new(&self.caches, || match &self.inner {
+        let pin = || match &self.inner {
             Inner::Rocks(engine) => Source::Rocks(engine.snapshot()),
             Inner::Memory(engine) => Source::Memory(engine.snapshot()),
-        })
+        };
+        Snapshot::new(&self.caches, || self.caches.intents.pin(pin))
     }
 
     /// A view that pins nothing, and so costs next to nothing. **It shows each entry as of some moment from now on**, and
     /// an iterator or a [`crate::mvcc::Reader`] no earlier one than that of its own creation.
     pub fn live(&self) -> Snapshot {
         Snapshot::new(&self.caches, || match &self.inner {
-            Inner::Rocks(engine) => Source::Rocks(engine.live()),
-            Inner::Memory(engine) => Source::LiveMemory(engine.clone()),
+            Inner::Rocks(engine) => (Source::Rocks(engine.live()), IntentView::Live),
+            Inner::Memory(engine) => (Source::LiveMemory(engine.clone()), IntentView::Live),
         })
     }
 
     /// Reads the present value of a key.
     pub fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
         let before = self.caches.holes.current();
-        let value = match &self.inner {
+        let stored = || match &self.inner {
             Inner::Rocks(engine) => engine.get(keyspace, key),
             Inner::Memory(engine) => engine.get(keyspace, key),
+        };
+        let value = match is_intent(keyspace, key) {
+            true => self.caches.intents.get(&IntentView::Live, key, stored),
+            false => stored(),
         };
         self.caches.holes.check(before.as_deref(), keyspace, || holes::entry(key)).and(value)
     }
@@ -134,7 +141,6 @@ impl Engine {
         batch: &WriteBatch,
         durability: Durability,
     ) -> StorageResult<()> {
-        self.caches.counters.add(Event::KeyWritten, batch.len());
         let Some(writing) = self.caches.begin(batch) else {
             return self.write_through(batch, durability);
         };
@@ -146,9 +152,16 @@ impl Engine {
 
     /// The batch is visible when this returns.
     fn write_through(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
+        self.caches.intents.write(self, batch)?;
+        if durability == Durability::Synced { self.sync() } else { Ok(()) }
+    }
+
+    /// Passes the caches and the intent buffer by, and does not sync.
+    pub(crate) fn write_to_engine(&self, batch: &WriteBatch) -> StorageResult<()> {
+        self.caches.counters.add(Event::KeyWritten, batch.len());
         match &self.inner {
-            Inner::Rocks(engine) => engine.write(batch, durability),
-            Inner::Memory(engine) => engine.write(batch, durability),
+            Inner::Rocks(engine) => engine.write(batch),
+            Inner::Memory(engine) => engine.write(batch),
         }
     }
 
@@ -185,7 +198,7 @@ impl Engine {
         match (entries, &self.inner) {
             (Entries::Rocks(files), Inner::Rocks(engine)) => engine.ingest(files),
             (Entries::Memory(batch), Inner::Memory(engine)) => {
-                engine.write(&batch, Durability::Synced)
+                engine.write(&batch).and_then(|()| engine.sync())
             }
             _ => unreachable!("files go into the store that has begun them"),
         }
@@ -344,7 +357,7 @@ impl Engine {
         self.caches.counters.read()
     }
 
-    /// The puts and deletes of all batches so far.
+    /// The puts and deletes that the engine has got so far. The buffered intents of a batch count as one.
     pub fn keys_written(&self) -> u64 {
         self.caches.counters.sum(Event::KeyWritten)
     }

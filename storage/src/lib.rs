@@ -3,7 +3,7 @@
 //! ```text
 //!   mvcc   raft_log   chunks   identity        give the bytes a meaning
 //!      └──────┴─────────┴─────────┘
-//!   Engine · Snapshot · Iter · WriteBatch       read and write bytes, through `cache`
+//!   Engine · Snapshot · Iter · WriteBatch       read and write bytes, through `cache` and `intent_buffer`
 //!      ┌──────────────┴──────────────┐
 //!   RocksDB                       memory        two engines, one contract
 //! ```
@@ -36,6 +36,7 @@ mod engine;
 mod error;
 mod holes;
 mod identity;
+mod intent_buffer;
 mod iter;
 mod keyspace;
 mod memory;

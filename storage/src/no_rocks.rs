@@ -3,7 +3,7 @@
 
 use crate::cursor::Reach;
 use crate::damage::DamageLog;
-use crate::{DiskUsage, Durability, EngineOptions, Keyspace, Room};
+use crate::{DiskUsage, EngineOptions, Keyspace, Room};
 use crate::{StorageError, StorageResult, WriteBatch};
 use bytes::Bytes;
 use std::convert::Infallible;
@@ -37,7 +37,7 @@ uninhabited!(RocksEngine {
     fn snapshot(self: &Self) -> RocksView;
     fn live(self: &Self) -> RocksView;
     fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
-    fn write(self: &Self, &WriteBatch, Durability) -> StorageResult<()>;
+    fn write(self: &Self, &WriteBatch) -> StorageResult<()>;
     fn table_files(self: &Self) -> StorageResult<TableFiles>;
     fn ingest(self: &Self, TableFiles) -> StorageResult<()>;
     fn note_draw(self: &Self, base::Timestamp) -> ();

@@ -5,6 +5,7 @@ use crate::cache::{Caches, Tick};
 use crate::counts::Event;
 use crate::cursor::{Cursor, Reach};
 use crate::holes::{self, HoleSet};
+use crate::intent_buffer::{IntentView, is_intent};
 use crate::memory::{MemEngine, MemSnapshot};
 use crate::rocks::RocksView;
 use crate::{Iter, Keyspace, StorageResult};
@@ -19,6 +20,7 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct Snapshot {
     pub(crate) source: Source,
+    pub(crate) intents: IntentView,
     pub(crate) caches: Arc<Caches>,
     /// It shows all writes that had ended by then.
     pub(crate) begun: Tick,
@@ -34,10 +36,25 @@ pub(crate) enum Source {
     LiveMemory(Arc<MemEngine>),
 }
 
+impl Source {
+    /// Reads a key of the engine itself, which may lack the intents.
+    pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
+        match self {
+            Source::Rocks(view) => view.get(keyspace, key),
+            Source::Memory(pinned) => Ok(pinned.get(keyspace, key)),
+            Source::LiveMemory(engine) => engine.get(keyspace, key),
+        }
+    }
+}
+
 impl Snapshot {
-    pub(crate) fn new(caches: &Arc<Caches>, pin: impl FnOnce() -> Source) -> Snapshot {
+    pub(crate) fn new(
+        caches: &Arc<Caches>,
+        pin: impl FnOnce() -> (Source, IntentView),
+    ) -> Snapshot {
         let (begun, holes) = (caches.now(), caches.holes.current());
-        Snapshot { source: pin(), caches: caches.clone(), begun, holes }
+        let (source, intents) = pin();
+        Snapshot { source, intents, caches: caches.clone(), begun, holes }
     }
 
     /// Must follow a read of the keys that `bounds` gives. Fails if they meet a hole.
@@ -104,11 +121,13 @@ impl Snapshot {
 
     /// Reads one key.
     pub fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
-        self.count(keyspace, Event::Seek);
-        let value = match &self.source {
-            Source::Rocks(view) => view.get(keyspace, key),
-            Source::Memory(pinned) => Ok(pinned.get(keyspace, key)),
-            Source::LiveMemory(engine) => engine.get(keyspace, key),
+        let stored = || {
+            self.count(keyspace, Event::Seek);
+            self.source.get(keyspace, key)
+        };
+        let value = match is_intent(keyspace, key) {
+            true => self.caches.intents.get(&self.intents, key, stored),
+            false => stored(),
         };
         self.check_holes(keyspace, || holes::entry(key)).and(value)
     }

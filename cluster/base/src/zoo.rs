@@ -198,6 +198,12 @@ pub enum Bug {
     StaleEntryCached,
     /// A snapshot reads what was cached after a later write.
     YoungEntryRead,
+    /// A store that opens does not replay the journal of its intent buffer.
+    IntentJournalNotReplayed,
+    /// A bulk write ends the intent buffer without writing its intents back.
+    IntentsNotWrittenBack,
+    /// Iterators do not show the intents in the intent buffer.
+    BufferedIntentsNotScanned,
     /// A write leaves the column block in which it lies as it is.
     BlockOutlivesWrite,
     /// A column block is read at a timestamp below its newest version.

@@ -1,8 +1,8 @@
-//! Finds out that the node's disk is full or stalls, and sheds its leaders meanwhile.
+//! Finds out that the node's disk is full or stalls, and sheds its leaders meanwhile. It also starts the intent buffer.
 
 use crate::{Node, Reporter};
 use base::meta_api::DiskState;
-use base::timeout;
+use base::{Version, timeout};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -61,9 +61,26 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
             timeout(&*node.clock, HANDOVER_TIME, node.store.shed_to(&successors)).await;
         }
         node.raft.shed_to(successors);
+        if state == DiskState::Healthy {
+            buffer_intents(&node);
+        }
 
         reporter.succeed();
         node.clock.sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Has the store take its intents into memory, if that pays.
+fn buffer_intents(node: &Node) {
+    if node.client.active_version() >= Version::BUFFERED_INTENTS
+        && node.disk.should_buffer_intents()
+    {
+        let disk = node.disk.clone();
+        node.clock.compute(Box::new(move || {
+            if let Err(error) = disk.buffer_intents() {
+                tracing::debug!(%error, "the intents stay in the engine");
+            }
+        }));
     }
 }
 

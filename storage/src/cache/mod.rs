@@ -20,6 +20,7 @@ pub(crate) mod writing;
 use crate::counts::Counters;
 use crate::dead_spans::Limits;
 use crate::holes::Holes;
+use crate::intent_buffer::{self, IntentBuffer};
 use crate::{EngineOptions, Keyspace};
 use base::ColumnBlock;
 use base::Timestamp;
@@ -66,8 +67,9 @@ pub(crate) struct Caches {
     page_steps: usize,
     pub(crate) dead_span_limits: Limits,
     pub(crate) counters: Counters,
-    /// No cache, but every reader asks it too.
+    /// These two are no caches, but every reader asks them too.
     pub(crate) holes: Holes,
+    pub(crate) intents: IntentBuffer,
 }
 
 impl Caches {
@@ -82,7 +84,13 @@ impl Caches {
             row_cache_bytes: 256 << 10,
             ..EngineOptions::default()
         };
-        Caches { page_steps: 8, hot_span_steps: 4, ..Caches::new(&options, Limits::SIMULATED) }
+        let intents = IntentBuffer::new(intent_buffer::Limits::SIMULATED);
+        Caches {
+            page_steps: 8,
+            hot_span_steps: 4,
+            intents,
+            ..Caches::new(&options, Limits::SIMULATED)
+        }
     }
 
     fn new(options: &EngineOptions, limits: Limits) -> Caches {
@@ -106,6 +114,7 @@ impl Caches {
             dead_span_limits: limits,
             counters: Counters::default(),
             holes: Holes::default(),
+            intents: IntentBuffer::new(intent_buffer::Limits::on_disk(options)),
         }
     }
 

@@ -7,12 +7,12 @@ mod spool_files;
 mod table;
 
 use crate::damage::DamageLog;
-use crate::{DiskUsage, Durability, Keyspace, Room, StorageResult, WriteBatch};
+use crate::{DiskUsage, Keyspace, Room, StorageResult, WriteBatch};
 use bytes::Bytes;
 pub use disk::MemDisk;
 use parking_lot::RwLock;
 use std::sync::Arc;
-use table::Tables;
+pub(crate) use table::Tables;
 
 /// An open engine on a [`MemDisk`].
 pub(crate) struct MemEngine {
@@ -36,25 +36,19 @@ impl MemEngine {
     }
 
     pub(crate) fn snapshot(&self) -> Arc<MemSnapshot> {
-        let sequence = self.tables.write().pin();
-        Arc::new(MemSnapshot { tables: self.tables.clone(), sequence })
+        MemSnapshot::pin(&self.tables)
     }
 
     pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
         Ok(self.tables.read().get(keyspace, key, u64::MAX))
     }
 
-    pub(crate) fn write(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
+    pub(crate) fn write(&self, batch: &WriteBatch) -> StorageResult<()> {
         // The lock keeps the same order of batches on the disk and in the tables.
         let mut tables = self.tables.write();
         self.disk.append(self.opening, batch.clone())?;
         tables.apply(batch);
-
-        drop(tables);
-        match durability {
-            Durability::Buffered => Ok(()),
-            Durability::Synced => self.sync(),
-        }
+        Ok(())
     }
 
     pub(crate) fn sync(&self) -> StorageResult<()> {
@@ -76,13 +70,18 @@ impl MemEngine {
     }
 }
 
-/// A pinned state of a [`MemEngine`].
+/// A pinned state of some [`Tables`].
 pub(crate) struct MemSnapshot {
     tables: Arc<RwLock<Tables>>,
     sequence: u64,
 }
 
 impl MemSnapshot {
+    pub(crate) fn pin(tables: &Arc<RwLock<Tables>>) -> Arc<MemSnapshot> {
+        let sequence = tables.write().pin();
+        Arc::new(MemSnapshot { tables: tables.clone(), sequence })
+    }
+
     pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> Option<Bytes> {
         self.tables.read().get(keyspace, key, self.sequence)
     }

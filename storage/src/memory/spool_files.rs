@@ -3,7 +3,7 @@
 use super::{MemDisk, MemEngine};
 use crate::chunks::{push_pair, take_pair};
 use crate::spool::{SpoolFiles, TableWriter};
-use crate::{Durability, Keyspace, StorageError, StorageResult, WriteBatch};
+use crate::{Keyspace, StorageError, StorageResult, WriteBatch};
 
 impl SpoolFiles for MemEngine {
     fn names(&self) -> StorageResult<Vec<String>> {
@@ -44,7 +44,7 @@ impl SpoolFiles for MemEngine {
             }
         }
 
-        self.write(&batch, Durability::Synced)?;
+        self.write(&batch).and_then(|()| self.sync())?;
         names.iter().try_for_each(|name| self.remove_file(name))
     }
 

@@ -1,13 +1,15 @@
-//! Sorted tables that keep old values for snapshots.
+//! Sorted tables that keep an old value exactly as long as a snapshot sees it.
 
 use crate::{BatchOp, Keyspace, WriteBatch};
+use base::memory::uncharged;
 use bytes::Bytes;
+use smallvec::SmallVec;
 use std::collections::BTreeMap;
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
 /// The values of a key, oldest first, each with the number of the batch that wrote it. `None` means
 /// deleted.
-type History = Vec<(u64, Option<Bytes>)>;
+type History = SmallVec<(u64, Option<Bytes>), 2>;
 
 /// The tables of all keyspaces.
 #[derive(Default)]
@@ -17,8 +19,10 @@ pub(crate) struct Tables {
     sequence: u64,
     /// The pinned numbers, and how many snapshots pin each of them.
     pins: BTreeMap<u64, usize>,
-    /// Keys with old values that can be dropped when no snapshot at or below this number is left.
+    /// The keys with an old value, under the highest pinned number that sees it.
     stale: BTreeMap<u64, Vec<(Keyspace, Bytes)>>,
+    /// The size of the keys and their present values.
+    present_bytes: usize,
 }
 
 impl Tables {
@@ -27,10 +31,8 @@ impl Tables {
         self.sequence += 1;
         for (keyspace, op) in batch.iter() {
             match op {
-                BatchOp::Put(key, value) => {
-                    self.set(keyspace, Bytes::copy_from_slice(key), Some(value));
-                }
-                BatchOp::Delete(key) => self.set(keyspace, Bytes::copy_from_slice(key), None),
+                BatchOp::Put(key, value) => self.set(keyspace, key, Some(value)),
+                BatchOp::Delete(key) => self.set(keyspace, key, None),
                 BatchOp::DeleteRange(lower, upper) => {
                     // Each key gets its own deletion, because snapshots may still need the old
                     // values.
@@ -39,7 +41,7 @@ impl Tables {
                         .range::<[u8], _>(stretch(lower, Some((upper.max(lower), false))))
                         .map(|(key, _)| key.clone())
                         .collect();
-                    keys.into_iter().for_each(|key| self.set(keyspace, key, None));
+                    keys.iter().for_each(|key| self.set(keyspace, key, None));
                 }
             }
         }
@@ -66,21 +68,24 @@ impl Tables {
 
     /// Ends a snapshot, and drops the values that only it needed.
     pub(crate) fn unpin(&mut self, sequence: u64) {
-        if let Some(count) = self.pins.get_mut(&sequence) {
-            *count -= 1;
-            if *count == 0 {
-                self.pins.remove(&sequence);
-            }
+        let Some(count) = self.pins.get_mut(&sequence) else { return };
+        *count -= 1;
+        if *count > 0 {
+            return;
         }
 
-        let oldest = self.pins.keys().next().copied().unwrap_or(u64::MAX);
-
-        // An overwritten value is needed only by snapshots from before the write that replaced it.
-        while let Some(entry) = self.stale.first_entry().filter(|entry| *entry.key() <= oldest) {
-            for (keyspace, key) in entry.remove() {
-                self.trim(keyspace, key);
-            }
+        self.pins.remove(&sequence);
+        if let Some(keys) = self.stale.remove(&sequence) {
+            // The values belong to the store, and not to the session that has read them last.
+            uncharged(|| {
+                keys.into_iter().for_each(|(keyspace, key)| self.release(keyspace, key, sequence))
+            });
         }
+    }
+
+    /// The size of all keys and their present values.
+    pub(crate) fn present_bytes(&self) -> usize {
+        self.present_bytes
     }
 
     /// The value of a key at a number.
@@ -124,44 +129,51 @@ impl Tables {
         &self.tables[keyspace as usize - 1]
     }
 
-    fn set(&mut self, keyspace: Keyspace, key: Bytes, value: Option<&[u8]>) {
-        let sequence = self.sequence;
+    fn set(&mut self, keyspace: Keyspace, key: &[u8], value: Option<&[u8]>) {
         let table = &mut self.tables[keyspace as usize - 1];
-        let history = table.entry(key.clone()).or_default();
-        let value = value.map(Bytes::copy_from_slice);
+        let history = match value {
+            Some(_) => Some(table.entry(Bytes::copy_from_slice(key)).or_default()),
+            None => table.get_mut(key),
+        };
+        let Some(history) = history else { return };
 
-        // Snapshots see a whole batch or nothing of it, so only its last value for a key counts.
-        match history.last_mut() {
-            Some((newest, last)) if *newest == sequence => *last = value,
-            _ => history.push((sequence, value)),
+        if let Some((from, old)) = history.last() {
+            self.present_bytes -= old.as_ref().map_or(0, |old| key.len() + old.len());
+            match self.pins.range(from..).next_back() {
+                Some((pin, _)) => self
+                    .stale
+                    .entry(*pin)
+                    .or_default()
+                    .push((keyspace, Bytes::copy_from_slice(key))),
+                None => drop(history.pop()),
+            }
         }
-
-        // Without snapshots the old value is needed no more.
-        if self.pins.is_empty() {
-            self.trim(keyspace, key);
-        } else {
-            // `unpin` drops the old value when the last snapshot that sees it has ended.
-            self.stale.entry(sequence).or_default().push((keyspace, key));
+        self.present_bytes += value.map_or(0, |value| key.len() + value.len());
+        history.push((self.sequence, value.map(Bytes::copy_from_slice)));
+        if is_void(history) {
+            table.remove(key);
         }
     }
 
-    /// Drops the values of a key that no snapshot can see.
-    fn trim(&mut self, keyspace: Keyspace, key: Bytes) {
-        let oldest = self.pins.keys().next().copied().unwrap_or(u64::MAX);
+    /// Drops the old value that a pin has seen, or leaves it to an older pin that sees it too.
+    fn release(&mut self, keyspace: Keyspace, key: Bytes, pin: u64) {
         let table = &mut self.tables[keyspace as usize - 1];
         let Some(history) = table.get_mut(&key) else { return };
+        let Some(seen) = history.iter().rposition(|(from, _)| *from <= pin) else { return };
+        if let Some((older, _)) = self.pins.range(history[seen].0..pin).next_back() {
+            return self.stale.entry(*older).or_default().push((keyspace, key));
+        }
 
-        // Keep the newest value that the oldest snapshot sees, and everything after it.
-        let seen = history.partition_point(|(from, _)| *from <= oldest);
-        history.drain(..seen.saturating_sub(1));
-
-        // A deletion that all snapshots see needs no entry.
-        if let [(from, None)] = history[..]
-            && from <= oldest
-        {
+        history.remove(seen);
+        if is_void(history) {
             table.remove(&key);
         }
     }
+}
+
+/// True if no snapshot finds a value in it.
+fn is_void(history: &History) -> bool {
+    history.iter().all(|(_, value)| value.is_none())
 }
 
 fn visible(history: &History, at: u64) -> Option<Bytes> {
@@ -178,4 +190,32 @@ fn stretch<'a>(
         Some((key, false)) => Excluded(key),
     };
     (Included(lower), upper)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The export of a large range pins the intent buffer for minutes.
+    #[test]
+    fn a_long_snapshot_keeps_only_what_it_sees() {
+        let (mut tables, mut batch) = (Tables::default(), WriteBatch::new());
+        batch.put(Keyspace::Locks, &0_u32.to_be_bytes(), b"first");
+        tables.apply(&batch);
+        let long = tables.pin();
+
+        for number in 1..1000_u32 {
+            let short = tables.pin();
+            batch.clear();
+            batch.delete(Keyspace::Locks, &(number - 1).to_be_bytes());
+            batch.put(Keyspace::Locks, &number.to_be_bytes(), b"later");
+            tables.apply(&batch);
+            tables.unpin(short);
+        }
+        assert_eq!(tables.get(Keyspace::Locks, &[0; 4], long), Some("first".into()));
+        assert_eq!(tables.table(Keyspace::Locks).len(), 2);
+
+        tables.unpin(long);
+        assert_eq!((tables.table(Keyspace::Locks).len(), tables.present_bytes()), (1, 9));
+    }
 }

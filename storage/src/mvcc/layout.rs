@@ -17,6 +17,8 @@ pub(super) const RECORD: u8 = 0x02;
 pub(super) const CHECK: u8 = 0x03;
 /// First byte of the key of a ticket's state.
 pub(super) const TICKET: u8 = 0x04;
+/// Those of the entries that mostly live for a moment only.
+pub(crate) const INTENT_TAGS: [u8; 2] = [INTENT, CHECK];
 /// All that is kept beside a key, and changes its range with it.
 const TAGS: [u8; 4] = [INTENT, RECORD, CHECK, TICKET];
 /// Bytes of the transaction id behind a record's anchor.

@@ -78,6 +78,10 @@ pub fn intent(snapshot: &Snapshot, key: &Key) -> StorageResult<Option<Intent>> {
 /// The same as it is stored. The row cache remembers if there is none.
 pub(super) fn stored_intent(snapshot: &Snapshot, key: &[u8]) -> StorageResult<Option<Bytes>> {
     let Snapshot { caches, begun, .. } = snapshot;
+    if caches.intents.is_in_use() {
+        // The intent buffer is as quick as the cache.
+        return snapshot.get(Keyspace::Locks, &intent_key(key));
+    }
     if caches.find_row(Keyspace::Locks, key, *begun, |_| ()).is_some() {
         return Ok(None);
     }

@@ -49,7 +49,7 @@ pub use cuts::cuts;
 pub use history::History;
 pub use intent_lock::IntentLock;
 pub(crate) use layout::{
-    INTENT, TIMESTAMP_LEN, intent_key, is_tombstone, is_within, split_version_key,
+    INTENT, INTENT_TAGS, TIMESTAMP_LEN, intent_key, is_tombstone, is_within, split_version_key,
 };
 pub use layout::{range_parts, row_in, row_of, row_of_intent};
 pub use locks::{

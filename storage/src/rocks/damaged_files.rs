@@ -10,7 +10,7 @@ use super::setup::{self, BadTable};
 use super::{RocksEngine, column, manifest, try_flush_all};
 use crate::directory::unusable;
 use crate::holes::{self, HoleSet};
-use crate::{DamagedFile, Durability, Keyspace, StorageError, StorageResult, WriteBatch};
+use crate::{DamagedFile, Keyspace, StorageError, StorageResult, WriteBatch};
 use base::Span;
 use parking_lot::RwLock;
 use rocksdb::{DB, LiveFile};
@@ -135,7 +135,7 @@ impl RocksEngine {
         hidden_files(&self.db)?.iter().for_each(|file| record.extend([name_of(file), "\n"]));
         names.for_each(|name| record.extend([name, "\n"]));
         batch.put(Keyspace::Local, HIDDEN, record.as_bytes());
-        self.write(&batch, Durability::Synced)?;
+        self.write(&batch).and_then(|()| self.sync())?;
         Ok(try_flush_all(&self.db, true)?)
     }
 

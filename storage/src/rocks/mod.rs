@@ -26,7 +26,7 @@ mod wal;
 
 use crate::cursor::Reach;
 use crate::damage::DamageLog;
-use crate::{BatchOp, DiskUsage, Durability, EngineOptions, Keyspace};
+use crate::{BatchOp, DiskUsage, EngineOptions, Keyspace};
 use crate::{StorageError, StorageResult, WriteBatch, directory};
 use block_cache::BlockCache;
 use bytes::Bytes;
@@ -172,7 +172,7 @@ impl RocksEngine {
         self.live().get(keyspace, key)
     }
 
-    pub(crate) fn write(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
+    pub(crate) fn write(&self, batch: &WriteBatch) -> StorageResult<()> {
         self.log.write(&self.db, batch)?;
         self.deletions
             .note(batch, |lower, upper| self.bytes_in_files(Keyspace::Data, lower, upper));
@@ -180,10 +180,6 @@ impl RocksEngine {
         // Wrong by a concurrent writer's bytes at worst; the next check makes up for it.
         let left = self.unchecked_bytes.load(Ordering::Relaxed);
         self.unchecked_bytes.store(left.saturating_sub(bytes), Ordering::Relaxed);
-
-        if durability == Durability::Synced {
-            self.sync()?;
-        }
         Ok(())
     }
 

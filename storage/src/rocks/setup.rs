@@ -253,7 +253,8 @@ pub(super) fn buffer_bytes(keyspace: Keyspace, options: &EngineOptions) -> usize
     let share = match keyspace {
         Keyspace::Data | Keyspace::Raft => 3,
         Keyspace::Locks => 4,
-        Keyspace::Local => 12,
+        // The journal of the intent buffer takes about half as much as the Raft entries.
+        Keyspace::Local => 6,
     };
     (options.write_buffer_bytes / share).max(1 << 20)
 }

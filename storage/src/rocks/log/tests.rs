@@ -1,8 +1,8 @@
 //! Flushes and failures between the append of a batch and its insertion.
 
 use super::*;
+use crate::EngineOptions;
 use crate::rocks::RocksEngine;
-use crate::{Durability, EngineOptions};
 
 fn open(path: &Path) -> RocksEngine {
     RocksEngine::open(path, &EngineOptions::default()).unwrap()
@@ -31,7 +31,7 @@ fn a_start_replays_only_what_a_flush_has_left_out() {
         let log = &engine.log;
         let mut ends = vec![append_slow(&engine).start, log.tail.lock().newest.len()];
         for value in [1, 2] {
-            engine.write(&put("fast", value), Durability::Buffered).unwrap();
+            engine.write(&put("fast", value)).unwrap();
             ends.push(log.tail.lock().newest.len());
         }
 
@@ -45,7 +45,7 @@ fn a_start_replays_only_what_a_flush_has_left_out() {
         let (engine, slow) = (open(directory.path()), (records > 0).then_some(1));
         assert_eq!(values(&engine), [slow, Some(2)], "{records} records");
 
-        engine.write(&put("fast", 3), Durability::Synced).unwrap();
+        engine.write(&put("fast", 3)).and_then(|()| engine.sync()).unwrap();
         drop(engine);
         assert_eq!(values(&open(directory.path())), [slow, Some(3)]);
     }
@@ -58,13 +58,13 @@ fn a_refused_batch_is_taken_back_unless_another_follows() {
         let engine = open(directory.path());
         let (log, slow) = (&engine.log, append_slow(&engine));
         if is_followed {
-            engine.write(&put("fast", 1), Durability::Synced).unwrap();
+            engine.write(&put("fast", 1)).and_then(|()| engine.sync()).unwrap();
         }
 
         let outcome =
             log.take_back(None, &engine.db, &put("slow", 1), &slow, StorageError::DiskFull);
         assert_eq!(outcome.is_ok(), is_followed);
-        engine.write(&put("fast", 2), Durability::Synced).unwrap();
+        engine.write(&put("fast", 2)).and_then(|()| engine.sync()).unwrap();
         drop(engine);
         assert_eq!(values(&open(directory.path())), [is_followed.then_some(1), Some(2)]);
     }
@@ -85,7 +85,7 @@ fn the_prefix_grows_while_all_batches_overlap() {
 fn own_records_are_read_from_the_files_and_the_log() {
     let directory = tempfile::tempdir().unwrap();
     let engine = open(directory.path());
-    let write = |batch| engine.write(&batch, Durability::Synced).unwrap();
+    let write = |batch| engine.write(&batch).and_then(|()| engine.sync()).unwrap();
     for key in ["\0kept", "\0changed", "\0gone"] {
         write(put(key, 1));
     }

@@ -16,14 +16,14 @@ use txn::Txn;
 const SYNC_TIME: Duration = Duration::from_millis(50);
 
 /// Commits, and holds the decision back.
-async fn commit_undecided(script: &Script, txn: Txn) -> (Timestamp, Catch) {
+pub(super) async fn commit_undecided(script: &Script, txn: Txn) -> (Timestamp, Catch) {
     let decision = script.trap(Step::Decision, Moment::Sending);
     let ts = txn.commit().await.expect("a commit").expect("writes");
     (ts, decision.await.expect("a decision"))
 }
 
 /// Moves both ranges to node 3, and restarts the coordinator.
-async fn forget_outcome(script: &Script, decision: Catch) {
+pub(super) async fn forget_outcome(script: &Script, decision: Catch) {
     for row in [1, 3] {
         script.transfer(row, 3).await.expect("a transfer");
     }
@@ -91,7 +91,7 @@ pub(super) async fn feed_of_replaced_intents(script: Script) -> Verdict {
     require_changes(&script, ts).await
 }
 
-async fn require_changes(script: &Script, ts: Timestamp) -> Verdict {
+pub(super) async fn require_changes(script: &Script, ts: Timestamp) -> Verdict {
     let mut feed = script.client(2).feed(vec![Span::new(key(1), key(5))], ts.prev(), ts);
     let mut found = Vec::new();
     while let Some(page) = feed.next().await.expect("a page") {

@@ -18,6 +18,7 @@ mod garbage;
 mod giving_way;
 mod hot_spans;
 mod index_builds;
+mod intent_buffer;
 mod interrupts;
 mod joins;
 mod key_checks;
@@ -358,6 +359,10 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         announcements::feed_of_replaced_intents => Some(Bug::ReplacedIntentLeavesNoVersion),
         announcements::late_prewrite_after_a_replacement => Some(Bug::LatePrewriteIgnoresEvidence),
         announcements::nobody_waits_for_the_cleanup => None,
+        intent_buffer::all_replicas_lose_power => Some(Bug::IntentJournalNotReplayed),
+        intent_buffer::a_spill_ends_the_buffers => Some(Bug::IntentsNotWrittenBack),
+        intent_buffer::a_range_splits => Some(Bug::BufferedIntentsNotScanned),
+        intent_buffer::feed_of_buffered_intents => Some(Bug::BufferedIntentsNotScanned),
         syncs::follower_loses_power => Some(Bug::AcknowledgedBeforeSync),
         syncs::follower_loses_power => Some(Bug::SyncCoversLaterWrites),
         syncs::leader_loses_power => Some(Bug::OwnCopyCountsBeforeSync),

@@ -8,6 +8,7 @@
 //! 12 ++ range (u64 BE) ++ key     pair of a state machine
 //! 13, 14, 15                      snapshots: see `snapshot::content`
 //! 16 ++ range (u64 BE) ++ table   safe point of a table that is ahead of the range's (u64 LE)
+//! 17                              the journal of the store's intent buffer
 //! ```
 
 use base::api::forfeits::Forfeits;

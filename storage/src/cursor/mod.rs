@@ -1,11 +1,27 @@
 //! The iterator of either engine. It is opened when it is first moved: caches answer many reads without it.
 
+/// Calls a method of whichever iterator this is.
+macro_rules! any {
+    ($opened:expr, $method:ident($($arg:expr),*)) => {
+        match $opened {
+            Opened::Rocks(iter) => iter.$method($($arg),*),
+            Opened::Memory(iter) => iter.$method($($arg),*),
+            Opened::Merged(iter) => iter.$method($($arg),*),
+        }
+    };
+}
+
+mod merged;
+
 use crate::counts::Event;
+use crate::intent_buffer::{is_intent, meets_intents};
 use crate::memory::MemIter;
 use crate::rocks::RocksIter;
 use crate::snapshot::Source;
 use crate::{KeyBuf, Keyspace, Snapshot, StorageResult, mvcc};
+use base::zoo::Bug;
 use base::{Key, Span};
+use merged::Merged;
 
 /// An iterator passes so many deleted entries in about the time of a single read.
 pub(crate) const TOMBSTONES_PER_READ: u64 = 8;
@@ -41,14 +57,15 @@ pub(crate) struct Cursor {
 enum Opened {
     Rocks(RocksIter),
     Memory(MemIter),
+    Merged(Box<Merged>),
 }
 
-/// Moves whichever engine's iterator this is. RocksDB was told the bounds; the engine in memory was not.
+/// Moves whichever engine's iterator this is. RocksDB was told the bounds; tables in memory were not.
 macro_rules! step {
     ($self:ident, $method:ident($($arg:expr),*)) => {
         match $self.opened() {
             Opened::Rocks(iter) => iter.$method($($arg),*),
-            Opened::Memory(iter) => Ok(iter.$method($($arg),*)? && $self.is_within_bounds()),
+            other => Ok(any!(other, $method($($arg),*))? && $self.is_within_bounds()),
         }
     };
 }
@@ -117,20 +134,12 @@ impl Cursor {
 
     #[inline]
     pub(crate) fn key(&self) -> &[u8] {
-        match &self.opened {
-            Some(Opened::Rocks(iter)) => iter.key(),
-            Some(Opened::Memory(iter)) => iter.key(),
-            None => &[],
-        }
+        self.opened.as_ref().map_or(&[], |opened| any!(opened, key()))
     }
 
     #[inline]
     pub(crate) fn value(&self) -> &[u8] {
-        match &self.opened {
-            Some(Opened::Rocks(iter)) => iter.value(),
-            Some(Opened::Memory(iter)) => iter.value(),
-            None => &[],
-        }
+        self.opened.as_ref().map_or(&[], |opened| any!(opened, value()))
     }
 
     /// The deleted entries that RocksDB has passed in its moves.
@@ -149,16 +158,41 @@ impl Cursor {
     #[inline]
     fn opened(&mut self) -> &mut Opened {
         let Cursor { opened, snapshot, keyspace, reach, lower, upper } = self;
-        opened.get_or_insert_with(|| {
+        opened.get_or_insert_with(|| Opened::new(snapshot, *keyspace, *reach, lower, upper))
+    }
+}
+
+impl Opened {
+    fn new(
+        snapshot: &Snapshot,
+        keyspace: Keyspace,
+        reach: Reach,
+        lower: &[u8],
+        upper: &[u8],
+    ) -> Opened {
+        let of_engine = || {
             let opened = match &snapshot.source {
-                Source::Rocks(view) => Opened::Rocks(view.iter(*keyspace, *reach, lower, upper)),
-                Source::Memory(pinned) => Opened::Memory(pinned.iter(*keyspace)),
-                Source::LiveMemory(engine) => Opened::Memory(engine.snapshot().iter(*keyspace)),
+                Source::Rocks(view) => Opened::Rocks(view.iter(keyspace, reach, lower, upper)),
+                Source::Memory(pinned) => Opened::Memory(pinned.iter(keyspace)),
+                Source::LiveMemory(engine) => Opened::Memory(engine.snapshot().iter(keyspace)),
             };
             if !matches!(&opened, Opened::Rocks(iter) if iter.is_reused()) {
-                snapshot.count(*keyspace, Event::Iterator);
+                snapshot.count(keyspace, Event::Iterator);
             }
             opened
+        };
+        if !meets_intents(keyspace, lower, upper) || Bug::BufferedIntentsNotScanned.is_planted() {
+            return of_engine();
+        }
+
+        snapshot.caches.intents.open(&snapshot.intents, |buffered| {
+            match buffered.map(|intents| Opened::Memory(intents.iter(keyspace))) {
+                Some(intents) if is_intent(keyspace, lower) && lower.first() == upper.first() => {
+                    intents
+                }
+                Some(intents) => Opened::Merged(Box::new(Merged::new([of_engine(), intents]))),
+                None => of_engine(),
+            }
         })
     }
 }
