@@ -77,7 +77,7 @@ impl Iter {
 
     /// Goes to the first entry at or behind the key.
     pub fn seek(&mut self, key: &[u8]) -> StorageResult<bool> {
-        // The engine in memory does not know the bound, and would stop at an entry before it.
+        // Tables in memory do not mind this bound, and would stop at an entry before it.
         if key <= &self.cursor().lower[..] {
             return self.seek_to_first();
         }

@@ -57,13 +57,16 @@ impl Snapshot {
         Snapshot { source, intents, caches: caches.clone(), begun, holes }
     }
 
-    /// Must follow a read of the keys that `bounds` gives. Fails if they meet a hole.
+    /// Must follow a read of the keys that `bounds` gives. Fails if they meet a hole, or if the intents are unknown.
     #[inline]
     pub(crate) fn check_holes(
         &self,
         keyspace: Keyspace,
         bounds: impl Fn() -> Span,
     ) -> StorageResult<()> {
+        if let (Keyspace::Locks, IntentView::Unknown(error)) = (keyspace, &self.intents) {
+            return Err(crate::StorageError::clone(error));
+        }
         self.caches.holes.check(self.holes.as_deref(), keyspace, bounds)
     }
 

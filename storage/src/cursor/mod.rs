@@ -60,7 +60,7 @@ enum Opened {
     Merged(Box<Merged>),
 }
 
-/// Moves whichever engine's iterator this is. RocksDB was told the bounds; tables in memory were not.
+/// Moves whichever engine's iterator this is. Tables in memory mind only the bound towards which they move.
 macro_rules! step {
     ($self:ident, $method:ident($($arg:expr),*)) => {
         match $self.opened() {
@@ -173,8 +173,10 @@ impl Opened {
         let of_engine = || {
             let opened = match &snapshot.source {
                 Source::Rocks(view) => Opened::Rocks(view.iter(keyspace, reach, lower, upper)),
-                Source::Memory(pinned) => Opened::Memory(pinned.iter(keyspace)),
-                Source::LiveMemory(engine) => Opened::Memory(engine.snapshot().iter(keyspace)),
+                Source::Memory(pinned) => Opened::Memory(pinned.iter(keyspace, lower, upper)),
+                Source::LiveMemory(engine) => {
+                    Opened::Memory(engine.snapshot().iter(keyspace, lower, upper))
+                }
             };
             if !matches!(&opened, Opened::Rocks(iter) if iter.is_reused()) {
                 snapshot.count(keyspace, Event::Iterator);
@@ -186,7 +188,7 @@ impl Opened {
         }
 
         snapshot.caches.intents.open(&snapshot.intents, |buffered| {
-            match buffered.map(|intents| Opened::Memory(intents.iter(keyspace))) {
+            match buffered.map(|intents| Opened::Memory(intents.iter(keyspace, lower, upper))) {
                 Some(intents) if is_intent(keyspace, lower) && lower.first() == upper.first() => {
                     intents
                 }

@@ -23,7 +23,7 @@ mod tests;
 use crate::memory::{MemSnapshot, Tables};
 use crate::mvcc::INTENT_TAGS;
 use crate::snapshot::Source;
-use crate::{BatchOp, Engine, EngineOptions, Keyspace, StorageResult, WriteBatch};
+use crate::{BatchOp, Engine, EngineOptions, Keyspace, StorageError, StorageResult, WriteBatch};
 use base::memory::uncharged;
 use bytes::Bytes;
 use journal::Journal;
@@ -92,6 +92,8 @@ pub(crate) enum IntentView {
     Buffered(Arc<MemSnapshot>),
     /// Wherever they are at the time of each read.
     Live,
+    /// A damaged engine could not tell whether it has a running batch. Each read of [`Keyspace::Locks`] fails.
+    Unknown(Arc<StorageError>),
 }
 
 /// What a batch does to the intents.
@@ -138,17 +140,13 @@ impl IntentBuffer {
     pub(crate) fn pin(&self, pin_engine: impl Fn() -> Source) -> (Source, IntentView) {
         let place = self.buffered.read();
         let Some(buffered) = &*place else { return (pin_engine(), IntentView::Stored) };
-        loop {
-            let mut journal = buffered.journal.lock();
-            let source = pin_engine();
-            if journal.apply_visible(&source, &buffered.tables).is_ok() {
-                return (source, IntentView::Buffered(MemSnapshot::pin(&buffered.tables)));
-            }
-
-            // The engine cannot tell whether it has a running batch. Its writer will know in a moment.
-            drop(journal);
-            std::thread::yield_now();
-        }
+        let mut journal = buffered.journal.lock();
+        let source = pin_engine();
+        let view = match journal.apply_visible(&source, &buffered.tables) {
+            Ok(()) => IntentView::Buffered(MemSnapshot::pin(&buffered.tables)),
+            Err(error) => IntentView::Unknown(Arc::new(error)),
+        };
+        (source, view)
     }
 
     /// Reads an intent. `stored` reads it from the engine.
@@ -159,7 +157,7 @@ impl IntentBuffer {
         stored: impl FnOnce() -> StorageResult<Option<Bytes>>,
     ) -> StorageResult<Option<Bytes>> {
         match view {
-            IntentView::Stored => stored(),
+            IntentView::Stored | IntentView::Unknown(_) => stored(),
             IntentView::Buffered(pinned) => Ok(pinned.get(Keyspace::Locks, key)),
             IntentView::Live => match &*self.buffered.read() {
                 Some(buffered) => Ok(buffered.tables.read().get(Keyspace::Locks, key, u64::MAX)),
@@ -175,7 +173,7 @@ impl IntentBuffer {
         open: impl FnOnce(Option<&Arc<MemSnapshot>>) -> T,
     ) -> T {
         match view {
-            IntentView::Stored => open(None),
+            IntentView::Stored | IntentView::Unknown(_) => open(None),
             IntentView::Buffered(pinned) => open(Some(pinned)),
             IntentView::Live => {
                 let place = self.buffered.read();

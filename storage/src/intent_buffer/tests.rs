@@ -1,5 +1,5 @@
 use super::*;
-use crate::{Durability, Iter, MemDisk, Snapshot, StorageError};
+use crate::{Durability, Iter, MemDisk, Snapshot};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
@@ -222,6 +222,19 @@ fn a_batch_of_intents_is_one_key_and_the_journal_stays_short() {
     (3..1000).for_each(|number| advance(&engine, 0, number));
     assert!(engine.has_buffered_intents());
     assert!(engine.approximate_bytes(Keyspace::Local, &[], &[]) < 4 << 10);
+}
+
+#[test]
+fn a_snapshot_whose_intents_are_unknown_shows_only_versions() {
+    let engine = Engine::in_memory(MemDisk::new());
+    advance(&engine, 0, 0);
+    let error = StorageError::Corrupt("a bad block".into());
+    let intents = IntentView::Unknown(Arc::new(error.clone()));
+    let view = Snapshot { intents, ..engine.snapshot() };
+
+    assert_eq!(view.get(Keyspace::Locks, &intent(0, 0)), Err(error.clone()));
+    assert_eq!(view.iter(Keyspace::Locks, &[1], &[1, 0xff]).seek_to_first(), Err(error));
+    assert_eq!(counted(&view, 0), 0);
 }
 
 /// Writers, readers and moves run side by side, and the store is opened again.

@@ -7,10 +7,11 @@ mod spool_files;
 mod table;
 
 use crate::damage::DamageLog;
-use crate::{DiskUsage, Keyspace, Room, StorageResult, WriteBatch};
+use crate::{DiskUsage, KeyBuf, Keyspace, Room, StorageResult, WriteBatch};
 use bytes::Bytes;
 pub use disk::MemDisk;
 use parking_lot::RwLock;
+use std::ops::Bound::{self, Excluded, Included, Unbounded};
 use std::sync::Arc;
 pub(crate) use table::Tables;
 
@@ -86,8 +87,15 @@ impl MemSnapshot {
         self.tables.read().get(keyspace, key, self.sequence)
     }
 
-    pub(crate) fn iter(self: &Arc<Self>, keyspace: Keyspace) -> MemIter {
-        MemIter { snapshot: self.clone(), keyspace, entry: None }
+    /// Iterates over `[lower, upper)`. An empty `upper` is no bound.
+    pub(crate) fn iter(
+        self: &Arc<Self>,
+        keyspace: Keyspace,
+        lower: &[u8],
+        upper: &[u8],
+    ) -> MemIter {
+        let (lower, upper) = (KeyBuf::from(lower), KeyBuf::from(upper));
+        MemIter { snapshot: self.clone(), keyspace, lower, upper, entry: None }
     }
 }
 
@@ -102,41 +110,30 @@ impl Drop for MemSnapshot {
 pub(crate) struct MemIter {
     snapshot: Arc<MemSnapshot>,
     keyspace: Keyspace,
+    lower: KeyBuf,
+    upper: KeyBuf,
     entry: Option<(Bytes, Bytes)>,
 }
 
 impl MemIter {
     pub(crate) fn seek(&mut self, key: &[u8]) -> StorageResult<bool> {
-        let tables = self.snapshot.tables.read();
-        self.entry = tables.first_from(self.keyspace, key, true, self.snapshot.sequence);
-        Ok(self.entry.is_some())
+        Ok(self.forward(Included(key)))
     }
 
     pub(crate) fn seek_for_prev(&mut self, key: &[u8]) -> StorageResult<bool> {
-        let tables = self.snapshot.tables.read();
-        self.entry = tables.last_to(self.keyspace, Some((key, true)), self.snapshot.sequence);
-        Ok(self.entry.is_some())
+        Ok(self.backward(Included(key)))
     }
 
     pub(crate) fn seek_before(&mut self, key: &[u8]) -> StorageResult<bool> {
-        let tables = self.snapshot.tables.read();
-        self.entry = tables.last_to(self.keyspace, Some((key, false)), self.snapshot.sequence);
-        Ok(self.entry.is_some())
+        Ok(self.backward(Excluded(key)))
     }
 
     pub(crate) fn seek_to_last(&mut self) -> StorageResult<bool> {
-        let tables = self.snapshot.tables.read();
-        self.entry = tables.last_to(self.keyspace, None, self.snapshot.sequence);
-        Ok(self.entry.is_some())
+        Ok(self.backward(Unbounded))
     }
 
     pub(crate) fn next(&mut self) -> StorageResult<bool> {
-        let Some((key, _)) = self.entry.take() else { return Ok(false) };
-
-        // The table may have changed since the last step, so the next key is searched again.
-        let tables = self.snapshot.tables.read();
-        self.entry = tables.first_from(self.keyspace, &key, false, self.snapshot.sequence);
-        Ok(self.entry.is_some())
+        Ok(self.entry.take().is_some_and(|(key, _)| self.forward(Excluded(&key))))
     }
 
     pub(crate) fn prev(&mut self) -> StorageResult<bool> {
@@ -150,5 +147,17 @@ impl MemIter {
 
     pub(crate) fn value(&self) -> &[u8] {
         self.entry.as_ref().map_or(&[], |(_, value)| value)
+    }
+
+    fn forward(&mut self, from: Bound<&[u8]>) -> bool {
+        let MemSnapshot { tables, sequence } = &*self.snapshot;
+        self.entry = tables.read().first_from(self.keyspace, (from, &self.upper), *sequence);
+        self.entry.is_some()
+    }
+
+    fn backward(&mut self, to: Bound<&[u8]>) -> bool {
+        let MemSnapshot { tables, sequence } = &*self.snapshot;
+        self.entry = tables.read().last_to(self.keyspace, (&self.lower, to), *sequence);
+        self.entry.is_some()
     }
 }

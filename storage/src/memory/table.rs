@@ -93,29 +93,29 @@ impl Tables {
         visible(self.table(keyspace).get(key)?, at)
     }
 
-    /// The first entry after the key, or at the key if `or_at` is true.
+    /// The first entry from a bound on, and before `upper`. An empty `upper` is no bound.
     pub(crate) fn first_from(
         &self,
         keyspace: Keyspace,
-        key: &[u8],
-        or_at: bool,
+        (from, upper): (Bound<&[u8]>, &[u8]),
         at: u64,
     ) -> Option<(Bytes, Bytes)> {
-        let lower = if or_at { Included(key) } else { Excluded(key) };
-        let mut range = self.table(keyspace).range::<[u8], _>((lower, Unbounded));
-        range.find_map(|(key, history)| Some((key.clone(), visible(history, at)?)))
+        // Many keys behind `upper` may have values for other snapshots only.
+        let range = self.table(keyspace).range::<[u8], _>((from, Unbounded));
+        let mut range = range.take_while(|(key, _)| upper.is_empty() || &key[..] < upper);
+        range.find_map(|(key, history)| visible(history, at).map(|value| (key.clone(), value)))
     }
 
-    /// The last entry before the key, or at the key if the flag is true. Without a key, the last
-    /// entry of all.
+    /// The last entry up to a bound, and not before `lower`.
     pub(crate) fn last_to(
         &self,
         keyspace: Keyspace,
-        key: Option<(&[u8], bool)>,
+        (lower, to): (&[u8], Bound<&[u8]>),
         at: u64,
     ) -> Option<(Bytes, Bytes)> {
-        let mut range = self.table(keyspace).range::<[u8], _>(stretch(&[], key)).rev();
-        range.find_map(|(key, history)| Some((key.clone(), visible(history, at)?)))
+        let range = self.table(keyspace).range::<[u8], _>((Unbounded, to)).rev();
+        let mut range = range.take_while(|(key, _)| &key[..] >= lower);
+        range.find_map(|(key, history)| visible(history, at).map(|value| (key.clone(), value)))
     }
 
     /// Size of the keys and their present values in `[lower, upper)`. An empty `upper` is no bound.
