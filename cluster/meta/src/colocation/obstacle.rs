@@ -14,6 +14,8 @@ const COMMITS_MIN: usize = 24;
 pub enum Obstacle {
     /// Most commits write the same row.
     HotRow { table: u32 },
+    /// Most commits of the cluster cross ranges, and insert at the end of an index that lies in this one.
+    Tail { table: u32 },
     /// Most commits write an affinity set.
     NoCommonKey,
     /// Most commits write the same value of a colocation group.
@@ -36,6 +38,16 @@ impl Colocator {
 
         if let Some(table) = in_most(&commits, Some).and_then(|key| self.table_with(key)) {
             return Some(Obstacle::HotRow { table });
+        }
+
+        let crossing = self.recent.iter().filter(|(_, commit)| {
+            let own = commit.written.iter().filter(|key| keys.contains(key)).count();
+            0 < own && own < commit.written.len()
+        });
+        if 4 * crossing.count() >= 3 * self.recent.len()
+            && let Some(table) = passed_end(&commits).and_then(|key| self.table_with(key))
+        {
+            return Some(Obstacle::Tail { table });
         }
 
         let mut groups = BTreeMap::new();

@@ -78,8 +78,10 @@ fn hint_for_writes(
     let share = layout.write_share().min(writes / 3);
     let is_spread = layout.shards() >= goal.factor && range.demand.write_load < 2 * share;
 
-    // Where each node has its share, the parts of an affinity set or of an index are no obstacle. A hot row has no parts.
-    let is_in_way = |found: &Obstacle| !is_spread || matches!(found, Obstacle::HotRow { .. });
+    // Where each node has its share, the parts of an affinity set or of an index are no obstacle. A hot row and a tail have no parts.
+    let is_in_way = |found: &Obstacle| {
+        !is_spread || matches!(found, Obstacle::HotRow { .. } | Obstacle::Tail { .. })
+    };
     if let Some(obstacle) = obstacle(range).filter(is_in_way) {
         return format!(
             "Another node would raise the rate of writes only by taking clients off node {}. {}",
@@ -106,6 +108,10 @@ fn explain(obstacle: Obstacle) -> String {
     match obstacle {
         Obstacle::HotRow { table } => format!(
             "Most commits write the same row of the table with OID {table}. Divide that row into several."
+        ),
+        Obstacle::Tail { table } => format!(
+            "Most commits of the cluster write several ranges, and insert at one end of an index of the table with OID {table}, \
+            which lies in this range. Begin the keys with a tenant, or take larger nodes."
         ),
         Obstacle::NoCommonKey => {
             "The range's tables are written together without a common key, so a split would make \

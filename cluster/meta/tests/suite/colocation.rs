@@ -434,6 +434,17 @@ fn the_obstacle_to_more_writes_is_found() {
     assert_eq!(obstacle(|n| vec![key(3, -n, 0)]), ascending);
     assert_eq!(obstacle(|n| vec![key(3, n * 37 % 100, 0)]), None);
 
+    // Each commit also writes another range.
+    let mut model = Model::split_apart();
+    model.commit(100, |n| vec![key(3, n, 0), key(5, n % TENANTS, 0)]);
+    model.round();
+    let of_table = |table| {
+        let index = Key::copy_from(&key(table, 0, 0)[..INDEX_PREFIX_LEN]);
+        model.colocator.obstacle(&base::Span::prefix(index).into())
+    };
+    assert_eq!(of_table(3), Some(Obstacle::Tail { table: oid(3) }));
+    assert!(!matches!(of_table(5), Some(Obstacle::Tail { .. })));
+
     fn in_bucket(bucket: u8, n: i32) -> Key {
         let mut bytes = key(3, n, 0).to_vec();
         bytes.insert(INDEX_PREFIX_LEN, FIRST_BUCKET + bucket);

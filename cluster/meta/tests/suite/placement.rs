@@ -295,6 +295,7 @@ fn run(model: &mut Model, words: &[&str]) -> String {
         ["bottleneck", obstacle @ ..] => {
             let obstacle = obstacle.first().map(|name| match *name {
                 "hot_row" => Obstacle::HotRow { table: 16384 },
+                "tail" => Obstacle::Tail { table: 16384 },
                 "no_common_key" => Obstacle::NoCommonKey,
                 "one_tenant" => Obstacle::OneTenant,
                 "ascending_keys" => Obstacle::AscendingKeys { table: 16384 },
