@@ -9,6 +9,7 @@
 )]
 
 mod control_client;
+mod control_groups;
 mod http;
 mod log;
 mod memory;
@@ -18,6 +19,7 @@ mod observe;
 mod open_files;
 mod pg;
 mod ports;
+mod processors;
 mod security;
 mod settings;
 mod start;

@@ -253,6 +253,15 @@ pub struct NodeHeartbeat {
     pub processor_percent: Since<8, u8>,
     /// The lowest snapshot in each database, if they differ. `min_snapshot` is the lowest of all.
     pub snapshots: Since<10, Option<SafePoints>>,
+    /// The processor time that it may use, in thousandths of a core. 0 if it is not known.
+    pub millicores: Since<10, u32>,
+    /// Most of its delay arose while it saturated its processors.
+    pub is_delayed_by_load: Since<10, bool>,
+}
+
+impl NodeHeartbeat {
+    /// A node that uses so many percent of its processors is saturated.
+    pub const SATURATED: u8 = 80;
 }
 
 /// What a live node means for the majorities of its groups, meta included.

@@ -1,6 +1,7 @@
 //! Creates the services of a node and connects them with each other.
 
 use crate::broadcast::Broadcast;
+use crate::delay_watch::Pace;
 use crate::delegation::OtherNodes;
 use crate::gc::GcWatermark;
 use crate::heartbeat::MetaContact;
@@ -22,7 +23,7 @@ use parking_lot::Mutex;
 use shard::raft::{RaftError, RaftHandle, RaftNotify, RaftWorkers};
 use shard::{Store, StoreEnv};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use txn::{TxnClient, TxnEnv};
 
 /// What a node is made of, besides its host.
@@ -79,8 +80,7 @@ pub struct Node {
     pub(crate) meta_contact: MetaContact,
     /// The number of this start.
     pub(crate) life: AtomicU64,
-    /// See [`base::meta_api::NodeCondition::delay_ms`].
-    pub(crate) delay_ms: AtomicU32,
+    pub(crate) pace: Mutex<Pace>,
     /// Meta's last answer has named no other node.
     pub(crate) is_alone: AtomicBool,
     /// The other live nodes when a view last asked meta. Sessions can thus be seen and ended without a majority.
@@ -193,7 +193,7 @@ fn connect(
         watermark: GcWatermark::default(),
         meta_contact: MetaContact::default(),
         life: AtomicU64::new(0),
-        delay_ms: AtomicU32::new(0),
+        pace: Mutex::default(),
         is_alone: AtomicBool::new(false),
         others: Mutex::default(),
         sample_copies: Mutex::default(),

@@ -1,9 +1,11 @@
 //! Measures what this node adds to a request: by pauses of its process, by its disk, or by a network that has become
-//! slow. Meta compares the nodes (`docs/design/replication.md#lasting-faults`).
+//! slow. It also measures the node's use of its processors, since a CPU limit pauses a process that has too much to do.
+//! Meta compares the nodes (`docs/design/replication.md#lasting-faults`).
 
 use crate::reach::probe;
-use crate::{Node, Reporter};
+use crate::{Node, ProcessorUse, Reporter};
 use base::NodeId;
+use base::meta_api::NodeHeartbeat;
 use futures::future::{join, join_all};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -23,11 +25,42 @@ const SAMPLES: usize = 5;
 /// It outlasts its cause by so many, so that leaders do not go back and forth.
 const SAMPLES_AFTERWARDS: usize = 60;
 
-/// The latest samples.
+/// What the heartbeats tell meta. See [`NodeHeartbeat`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Pace {
+    pub(crate) delay: Duration,
+    pub(crate) is_delayed_by_load: bool,
+    pub(crate) processor_percent: u8,
+    pub(crate) millicores: u32,
+}
+
+/// The latest samples of a delay.
 #[derive(Default)]
-struct DelayWatch {
+struct Delays {
     samples: [Duration; SAMPLES],
     medians: VecDeque<Duration>,
+}
+
+impl Delays {
+    /// Answers the delay to report.
+    fn add(&mut self, sample: Duration) -> Duration {
+        self.samples.rotate_left(1);
+        self.samples[SAMPLES - 1] = sample;
+        let mut sorted = self.samples;
+        sorted.sort_unstable();
+
+        self.medians.push_front(sorted[SAMPLES / 2]);
+        self.medians.truncate(SAMPLES_AFTERWARDS);
+        self.medians.iter().copied().max().unwrap_or_default()
+    }
+}
+
+#[derive(Default)]
+struct DelayWatch {
+    all: Delays,
+    /// Here a sample counts as 0 if the node has saturated its processors meanwhile.
+    unsaturated: Delays,
+    percents: [u8; SAMPLES],
     /// The shortest round trip to each node. Distance is no fault.
     distances: BTreeMap<NodeId, Duration>,
 }
@@ -43,40 +76,55 @@ impl DelayWatch {
         round_trips.map(excess).min().unwrap_or_default()
     }
 
-    /// Answers the delay to report.
-    fn add(&mut self, sample: Duration) -> Duration {
-        self.samples.rotate_left(1);
-        self.samples[SAMPLES - 1] = sample;
-        let mut sorted = self.samples;
-        sorted.sort_unstable();
+    /// Takes a sample that has lasted for `elapsed`, with the processor time that was used in it.
+    fn add(&mut self, sample: Duration, elapsed: Duration, used: ProcessorUse) -> Pace {
+        let allowed = (elapsed * used.millicores / 1000).as_micros();
+        let percent =
+            (100 * used.time.as_micros()).checked_div(allowed).unwrap_or(0).min(100) as u8;
+        self.percents.rotate_left(1);
+        self.percents[SAMPLES - 1] = percent;
 
-        self.medians.push_front(sorted[SAMPLES / 2]);
-        self.medians.truncate(SAMPLES_AFTERWARDS);
-        self.medians.iter().copied().max().unwrap_or_default()
+        let delay = self.all.add(sample);
+        let is_saturated = percent >= NodeHeartbeat::SATURATED;
+        let unsaturated = self.unsaturated.add(if is_saturated { Duration::ZERO } else { sample });
+        let percents: usize = self.percents.into_iter().map(usize::from).sum();
+        Pace {
+            delay,
+            is_delayed_by_load: 2 * unsaturated < delay,
+            processor_percent: (percents / SAMPLES) as u8,
+            millicores: used.millicores,
+        }
     }
 }
 
 pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
     let mut watch = DelayWatch::default();
+    let mut before = node.host.processor_use().time;
     loop {
-        // A node is slow only in comparison with others.
-        if node.is_alone.load(Ordering::Relaxed) {
-            node.clock.sleep(LOOKS * LOOK_EVERY).await;
-            reporter.succeed();
-            continue;
-        }
+        let begun = node.clock.now();
+        let sample = sample_delay(&node, &mut watch).await;
 
-        let mut probes = Vec::new();
-        for other in node.host.meta_nodes().into_iter().filter(|other| *other != node.id) {
-            probes.push(round_trip(&node, other));
-        }
-        let (local, round_trips) = join(local_delay(&node), join_all(probes)).await;
-
-        let network = watch.network_delay(round_trips.into_iter().flatten());
-        let delay = watch.add(local.max(network));
-        node.delay_ms.store(delay.as_millis() as u32, Ordering::Relaxed);
+        let total = node.host.processor_use();
+        let used = ProcessorUse { time: total.time.saturating_sub(before), ..total };
+        before = total.time;
+        *node.pace.lock() = watch.add(sample, node.clock.now().since(begun), used);
         reporter.succeed();
     }
+}
+
+async fn sample_delay(node: &Node, watch: &mut DelayWatch) -> Duration {
+    // A node is slow only in comparison with others.
+    if node.is_alone.load(Ordering::Relaxed) {
+        node.clock.sleep(LOOKS * LOOK_EVERY).await;
+        return Duration::ZERO;
+    }
+
+    let mut probes = Vec::new();
+    for other in node.host.meta_nodes().into_iter().filter(|other| *other != node.id) {
+        probes.push(round_trip(node, other));
+    }
+    let (local, round_trips) = join(local_delay(node), join_all(probes)).await;
+    local.max(watch.network_delay(round_trips.into_iter().flatten()))
 }
 
 async fn round_trip(node: &Node, other: NodeId) -> Option<(NodeId, Duration)> {
@@ -109,10 +157,25 @@ mod tests {
 
     #[test]
     fn only_a_lasting_delay_counts_and_it_is_remembered() {
-        let mut watch = DelayWatch::default();
-        let mut add = |millis| watch.add(Duration::from_millis(millis)).as_millis();
+        let mut delays = Delays::default();
+        let mut add = |millis| delays.add(Duration::from_millis(millis)).as_millis();
         assert_eq!([9_000, 0, 0, 0, 0, 80, 80, 80].map(&mut add), [0, 0, 0, 0, 0, 0, 0, 80]);
         assert_eq!((0..100).find(|_| add(0) == 0), Some(SAMPLES_AFTERWARDS + 1));
+    }
+
+    #[test]
+    fn a_delay_is_blamed_on_load_only_if_it_arose_at_the_cpu_limit() {
+        let mut watch = DelayWatch::default();
+        let mut for_seconds = |seconds, delay, used| {
+            let [delay, time, elapsed] = [delay, used, 1000].map(Duration::from_millis);
+            let used = ProcessorUse { time, millicores: 200 };
+            let pace = (0..seconds).map(|_| watch.add(delay, elapsed, used)).last().unwrap();
+            (pace.delay.as_millis(), pace.is_delayed_by_load, pace.processor_percent)
+        };
+        assert_eq!(for_seconds(5, 0, 20), (0, false, 10));
+        assert_eq!(for_seconds(3, 90, 200), (90, true, 64));
+        assert_eq!(for_seconds(10, 0, 0), (90, true, 0));
+        assert_eq!(for_seconds(3, 80, 100), (90, false, 30));
     }
 
     #[test]

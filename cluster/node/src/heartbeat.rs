@@ -162,12 +162,13 @@ impl Node {
     /// Collects the numbers for a heartbeat, and reports of the ranges that have changed.
     fn measure(&self, memory: &mut Memory) -> NodeHeartbeat {
         let (usage, found) = (self.host.disk_usage(), memory.survey.round(&self.store));
+        let pace = *self.pace.lock();
         let condition = NodeCondition {
             zone: self.zone.clone(),
             is_damaged: self.disk.is_damaged(),
             disk: Since(self.store.disks().own()),
             is_reader: Since(self.is_reader),
-            delay_ms: Since(self.delay_ms.load(Ordering::Relaxed)),
+            delay_ms: Since(pace.delay.as_millis() as u32),
             region: Since(self.region.clone()),
             ..NodeCondition::default()
         };
@@ -198,7 +199,9 @@ impl Node {
             snapshots: Since(is_by_database.then_some(snapshots)),
             leads: found.reports,
             leaders: found.leaders,
-            processor_percent: Since(self.host.processor_percent()),
+            processor_percent: Since(pace.processor_percent),
+            millicores: Since(pace.millicores),
+            is_delayed_by_load: Since(pace.is_delayed_by_load),
         }
     }
 }

@@ -13,6 +13,15 @@ use std::sync::Arc;
 use std::time::Duration;
 use storage::DiskUsage;
 
+/// The processor time that the process has used, and that it may use.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ProcessorUse {
+    /// Since the start of the process.
+    pub time: Duration,
+    /// The present limit, in thousandths of a core. 0 if it is not known.
+    pub millicores: u32,
+}
+
 /// The server or the simulator. It carries, stores and measures; every decision is the node's.
 pub trait Host: Outbox + Send + Sync + 'static {
     /// Has another node call [`crate::Node::serve_range`].
@@ -64,9 +73,9 @@ pub trait Host: Outbox + Send + Sync + 'static {
     /// The recent load of the process.
     fn samples(&self) -> Vec<Sample>;
 
-    /// How much of its processors the process has used in the last seconds, if the host measures that.
-    fn processor_percent(&self) -> u8 {
-        0
+    /// The default is for a host that does not measure it.
+    fn processor_use(&self) -> ProcessorUse {
+        ProcessorUse::default()
     }
 
     /// Runs SQL for the command line, as a superuser and within the memory budget.

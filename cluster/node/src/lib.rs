@@ -48,7 +48,7 @@ mod transport;
 
 pub use assembly::{Node, NodeEnv};
 pub use config::{Intervals, NodeConfig};
-pub use host::Host;
+pub use host::{Host, ProcessorUse};
 pub use readiness::Readiness;
 pub use scrub::ScrubPace;
 pub use supervisor::{PanicPolicy, Reporter, Supervisor};

@@ -1,7 +1,7 @@
 //! What the operating system and jemalloc say: how much memory the process may have, and how much it has.
 
+use crate::control_groups::{self, Read};
 use std::ffi::CString;
-use std::path::{Path, PathBuf};
 use tikv_jemalloc_ctl::{Access, Name, arenas, epoch, stats};
 
 /// The memory of the process, in bytes.
@@ -76,19 +76,14 @@ fn purge_arena(arena: u32) -> Option<()> {
 /// The bytes beyond which the process is killed or throttled: the least of the machine's memory and the limits of its
 /// control groups. `None` if the system does not tell.
 pub(super) fn memory_limit() -> Option<usize> {
-    limit_by(&|path| std::fs::read_to_string(path).unwrap_or_default())
+    limit_by(&control_groups::read_file)
 }
 
-/// `read` gives the text of a file, which is empty if there is none.
-pub(super) fn limit_by(read: &dyn Fn(&Path) -> String) -> Option<usize> {
+pub(super) fn limit_by(read: Read<'_>) -> Option<usize> {
     let machine = number_of(&read("/proc/meminfo".as_ref()), "MemTotal:").map(|kb| kb << 10);
-    let groups = read("/proc/self/cgroup".as_ref());
-    let mounts = read("/proc/self/mountinfo".as_ref());
 
-    // A group is bound by the limits of all groups above it. `max` is no number, and so no limit.
-    let folders =
-        mounts.lines().flat_map(|mount| group_folders(mount, &groups).unwrap_or_default());
-    let limits = folders.flat_map(|folder| {
+    // `max` is no number, and so no limit.
+    let limits = control_groups::folders("memory", read).into_iter().flat_map(|folder| {
         let file = |name: &str| read(&folder.join(name));
         [
             file("memory.max").trim().parse().ok(),
@@ -99,30 +94,6 @@ pub(super) fn limit_by(read: &dyn Fn(&Path) -> String) -> Option<usize> {
         ]
     });
     limits.chain([machine]).flatten().min()
-}
-
-/// For a line of `mountinfo` that mounts control groups of memory: the folders of the process's group and of those
-/// above it.
-fn group_folders(mount: &str, groups: &str) -> Option<Vec<PathBuf>> {
-    let (place, kind) = mount.split_once(" - ")?;
-    let (place, kind): (Vec<_>, Vec<_>) = (place.split(' ').collect(), kind.split(' ').collect());
-    let (root, mount_point) = (place.get(3)?, Path::new(place.get(4)?));
-
-    // Version 2 has one tree, whose line in `/proc/self/cgroup` names no controller.
-    let has = |list: &str, controller: &str| list.split(',').any(|name| name == controller);
-    let controller = match kind[..] {
-        ["cgroup2", ..] => "",
-        ["cgroup", _, options] if has(options, "memory") => "memory",
-        _ => return None,
-    };
-    let group = groups.lines().find_map(|line| {
-        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
-        has(controllers, controller).then_some(Path::new(group))
-    })?;
-
-    // A container may have its own group mounted as the root.
-    let below = group.strip_prefix(root).unwrap_or(Path::new(""));
-    Some(below.ancestors().map(|group| mount_point.join(group)).collect())
 }
 
 /// The number behind a name, in a text with one name a line.

@@ -1,12 +1,12 @@
 //! The node's load in the last hours, for `sharddb.samples`. It is kept in memory.
 
+use crate::processors;
 use base::ReadCounts;
 use base::codec::Since;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::counter::ConstCounter;
-use rustix::time::{ClockId, clock_gettime};
 use sql::monitor::Sample;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -20,7 +20,6 @@ const BUCKETS: usize = 128;
 pub(crate) struct History {
     /// Milliseconds since 1970.
     pub(crate) started: u64,
-    processors: u64,
     latencies: [AtomicU64; BUCKETS],
     errors: AtomicU64,
     /// Each with the totals at the end of its last sample.
@@ -45,7 +44,7 @@ impl Default for History {
                     latencies: [0; BUCKETS],
                     errors: 0,
                     reads: ReadCounts::default(),
-                    processor: processor_time(),
+                    processor: processors::time(),
                 },
                 VecDeque::new(),
             )
@@ -53,7 +52,6 @@ impl Default for History {
 
         History {
             started: now(),
-            processors: std::thread::available_parallelism().map_or(1, |count| count.get() as u64),
             latencies: [const { AtomicU64::new(0) }; BUCKETS],
             errors: AtomicU64::new(0),
             series: Mutex::new([begin(), begin()]),
@@ -74,13 +72,6 @@ impl History {
         self.series.lock().iter().flat_map(|(_, samples)| samples.iter().cloned()).collect()
     }
 
-    /// The share of its processors that the process has used in the last sample.
-    pub(crate) fn processor_percent(&self) -> u8 {
-        let series = self.series.lock();
-        let percent = |last: &Sample| last.processor_micros / (10 * last.millis * self.processors);
-        series[0].1.back().map_or(0, percent).min(100) as u8
-    }
-
     /// Never returns. Samples end at whole multiples of their length, so that those of all nodes can be added up.
     /// `levels` has what is no count, and the total of reads.
     pub(crate) async fn keep(&self, levels: impl Fn() -> Sample, reporter: node::Reporter) {
@@ -99,7 +90,7 @@ impl History {
             latencies,
             errors: self.errors.load(Relaxed),
             reads: levels.reads.0,
-            processor: processor_time(),
+            processor: processors::time(),
         };
         for ((before, samples), (millis, kept)) in self.series.lock().iter_mut().zip(Sample::SERIES)
         {
@@ -141,16 +132,12 @@ fn now() -> u64 {
     SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
-fn processor_time() -> Duration {
-    clock_gettime(ClockId::ProcessCPUTime).try_into().unwrap_or_default()
-}
-
 #[derive(Debug)]
 pub(super) struct ProcessorTime;
 
 impl Collector for ProcessorTime {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
-        let counter = ConstCounter::new(processor_time().as_secs_f64());
+        let counter = ConstCounter::new(processors::time().as_secs_f64());
         counter.encode(encoder.encode_descriptor(
             "processor_seconds",
             "Processor time of the process.",

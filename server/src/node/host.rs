@@ -5,6 +5,7 @@ use super::failpoint::{FailingTransport, Failpoint, NO_REPAIR};
 use super::own_session;
 use super::peers::Peers;
 use crate::metrics::{Metrics, local_operation, meta_operation, range_operation};
+use crate::processors;
 use base::api::local::LocalCall;
 use base::api::{RangeRequest, RangeResponse};
 use base::codec::{from_message, to_message};
@@ -12,8 +13,8 @@ use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvError, KvResult, NodeDescriptor, NodeId, RemovedNode, Transport, Version};
 use meta::{MetaService, Roster, Standing};
-use node::Host;
 use node::control::{ControlRequest, ControlResponse};
+use node::{Host, ProcessorUse};
 use shard::Store;
 use shard::raft::Outbox;
 use sql::monitor::{ProcessReport, Sample};
@@ -124,8 +125,8 @@ impl Host for ProcessHost {
         self.metrics.history.samples()
     }
 
-    fn processor_percent(&self) -> u8 {
-        self.metrics.history.processor_percent()
+    fn processor_use(&self) -> ProcessorUse {
+        ProcessorUse { time: processors::time(), millicores: processors::millicores() }
     }
 
     fn run_sql(

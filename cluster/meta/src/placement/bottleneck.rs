@@ -6,9 +6,7 @@ use crate::colocation::Obstacle;
 use base::meta_api::DiskState;
 use base::placement::{Bottleneck, PlacementMode, Resource};
 
-/// A node that uses so many percent of its processors is saturated.
-pub(super) const SATURATED: u8 = 80;
-/// It stands out with so many more than the mean of the others.
+/// A node stands out if it uses so many more percent of its processors than the mean of the others.
 const MARGIN: usize = 20;
 
 /// Finds what keeps the writes of a range on one leader.
@@ -46,7 +44,7 @@ fn disk(layout: &Layout) -> Option<Bottleneck> {
 fn leader_writes(layout: &Layout, goal: &Goal, obstacle: FindObstacle<'_>) -> Option<Bottleneck> {
     let range = layout.ranges.iter().max_by_key(|range| range.demand.write_load)?;
     let leader = layout.nodes.iter().find(|node| node.id == range.leader && node.is_up())?;
-    let (writes, is_saturated) = (range.demand.write_load, leader.processor_percent >= SATURATED);
+    let (writes, is_saturated) = (range.demand.write_load, leader.is_saturated());
 
     // The setting may be too high for the machine. But a leader can also be busy with its own clients' queries.
     let led: u64 =
@@ -139,7 +137,7 @@ fn processor(layout: &Layout, obstacle: FindObstacle<'_>) -> Option<Bottleneck> 
         "The busiest node, {}, uses {} % of its processors.",
         node.id.0, node.processor_percent
     );
-    if node.processor_percent < SATURATED {
+    if !node.is_saturated() {
         return Some(Bottleneck { detail, ..Bottleneck::default() });
     }
 

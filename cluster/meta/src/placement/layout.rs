@@ -1,7 +1,7 @@
 //! What placement knows of the cluster, what it aims at, and the reasons that it gives.
 
 use super::Colocation;
-use base::meta_api::DiskState;
+use base::meta_api::{DiskState, NodeHeartbeat};
 use base::placement::PlacementMode;
 use base::regions::PlacementRule;
 use base::{MergePhase, NodeId, RangeDescriptor, RangeId, SpanSet};
@@ -45,6 +45,10 @@ pub struct NodeView {
     pub is_damaged: bool,
     pub disk: DiskState,
     pub processor_percent: u8,
+    /// Its limit of processor time. 0 if it is not known.
+    pub millicores: u32,
+    /// If it is slow, the cause is that it has saturated its processors.
+    pub is_delayed_by_load: bool,
     /// It has the role reader.
     pub is_reader: bool,
     /// It has the role shard.
@@ -78,6 +82,10 @@ pub enum Health {
 }
 
 impl NodeView {
+    pub(super) fn is_saturated(&self) -> bool {
+        self.processor_percent >= NodeHeartbeat::SATURATED
+    }
+
     pub(crate) fn is_up(&self) -> bool {
         matches!(self.health, Health::Live | Health::Slow | Health::Starting)
     }

@@ -3,7 +3,6 @@
 
 use super::Round;
 use super::balance::{TOLERANCE, TRANSFERS_MAX, is_uneven};
-use super::bottleneck::SATURATED;
 use super::layout::{Health, Layout, RangeView, Reason};
 use super::tally::Holder;
 use base::placement::Action;
@@ -49,13 +48,14 @@ impl<'a> Round<'a> {
             return;
         }
 
+        let total_load = data_ranges(layout).map(|range| range.load).sum();
         let meta = layout.ranges.first().filter(|first| first.range == RangeId::META);
         for range in data_ranges(layout).chain(meta) {
             let transfers_max = if range.range == RangeId::META { 1 } else { TRANSFERS_MAX };
             if self.tally.transfers >= transfers_max
                 || !self.is_ready(range)
                 || self.tally.node(range.leader).view.health != Health::Slow
-                || self.slows_its_leader(range, layout)
+                || self.stays_with_slow_leader(range, total_load)
             {
                 continue;
             }
@@ -74,14 +74,29 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// True if a range has most of the cluster's load, and would make its next leader slow too. The signs are that it
-    /// saturates this one, or that an earlier one is still marked as slow.
-    fn slows_its_leader(&self, range: &RangeView, layout: &Layout) -> bool {
-        let is_slow = |node: &&NodeId| self.tally.node(**node).view.health == Health::Slow;
-        let has_followed = 2 * range.voters.iter().filter(is_slow).count() > range.voters.len();
-        let is_saturated = self.tally.node(range.leader).view.processor_percent >= SATURATED;
-        (has_followed || is_saturated)
-            && 2 * range.load > data_ranges(layout).map(|own| own.load).sum()
+    /// True if load has made a range's leader slow, and another leader would do no better.
+    fn stays_with_slow_leader(&self, range: &RangeView, total_load: u64) -> bool {
+        let leader = self.tally.node(range.leader).view;
+        let voters = || range.voters.iter().map(|node| self.tally.node(*node).view);
+        let is_smaller = leader.millicores > 0
+            && voters().any(|other| {
+                other.health == Health::Live && 4 * other.millicores > 5 * leader.millicores
+            });
+
+        // A node stays marked as slow for a while after its load has gone.
+        if leader.is_delayed_by_load && !leader.is_saturated() && !is_smaller {
+            return true;
+        }
+
+        // The hottest range would make each of its voters slow in turn, and drive their other leaders away.
+        let loads = self.tally.takers().map(|node| match node.view.id == leader.id {
+            true => node.load.saturating_sub(range.load),
+            false => node.load,
+        });
+        let rest = total_load.saturating_sub(range.load);
+        let is_hottest = range.load > rest.min(2 * loads.max().unwrap_or(0));
+        let slow_voters = voters().filter(|node| node.health == Health::Slow).count();
+        is_hottest && (2 * slow_voters > range.voters.len() || leader.is_saturated() && !is_smaller)
     }
 
     /// Brings leaders to their dominant gateways, and the main range to the oracle, as far as those have room.

@@ -139,6 +139,8 @@ impl MetaService {
             is_damaged: condition.is_some_and(|own| own.is_damaged),
             disk,
             processor_percent: heartbeat.map_or(0, |last| last.processor_percent.0),
+            millicores: heartbeat.map_or(0, |last| last.millicores.0),
+            is_delayed_by_load: heartbeat.is_some_and(|last| last.is_delayed_by_load.0),
             is_reader: condition.is_some_and(|own| own.is_reader.0),
             holds_ranges: descriptor.is_some_and(|own| own.is_shard),
             holds_meta: descriptor.is_some_and(|own| own.is_meta),

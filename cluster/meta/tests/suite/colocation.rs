@@ -103,6 +103,8 @@ impl Model {
             is_damaged: false,
             disk: Default::default(),
             processor_percent: 0,
+            millicores: 0,
+            is_delayed_by_load: false,
             is_reader: false,
             region: String::new(),
             holds_ranges: true,

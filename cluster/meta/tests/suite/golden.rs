@@ -119,6 +119,8 @@ fn heartbeat(id: u64, facts: &[&str]) -> MetaRequest {
         lagging: Default::default(),
         processor_percent: Default::default(),
         snapshots: Default::default(),
+        millicores: Default::default(),
+        is_delayed_by_load: Default::default(),
     };
     for fact in facts {
         match fact.split_once('=').expect("fact=value") {

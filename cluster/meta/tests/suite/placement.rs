@@ -42,6 +42,8 @@ impl Model {
             is_damaged: false,
             disk: Default::default(),
             processor_percent: 0,
+            millicores: 0,
+            is_delayed_by_load: false,
             is_reader: false,
             region: String::new(),
             holds_ranges: true,
@@ -242,11 +244,18 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                 "full" => node.free_bytes = 0,
                 "low" => node.disk = DiskState::Low,
                 "saturated" => node.processor_percent = 95,
+                "idle" => node.processor_percent = 0,
+                "delayed-by-load" => node.is_delayed_by_load = true,
                 "reader" => {
                     (node.is_reader, node.holds_ranges, node.holds_meta) = (true, false, false)
                 }
                 "without-meta" => node.holds_meta = false,
                 other => panic!("unknown state {other}"),
+            }
+        }
+        ["millicores", each @ ..] => {
+            for (node, own) in model.layout.nodes.iter_mut().zip(each) {
+                node.millicores = number(own) as u32;
             }
         }
         ["disk", id, state, used, "used", free, "free"] => {
