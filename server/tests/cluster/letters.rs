@@ -122,3 +122,33 @@ async fn a_database_keeps_the_case_mapping_and_the_stems_that_its_rows_rest_on()
     run(&client, refresh).await;
     assert_eq!(value(&client, rules).await, "É{mosa}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_database_with_the_locale_c_maps_only_ascii_letters() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let connect = async |name: &str| {
+        let url = format!("{}{name}", cluster.url(0).trim_end_matches("postgres"));
+        crate::common::connect_to(&url).await.expect("connects")
+    };
+
+    // The answers are PostgreSQL's.
+    let (ascii, all) = ("Éa false", "éa true");
+    for (name, options, expected) in [
+        ("c", "TEMPLATE template0 LOCALE 'C'", ascii),
+        ("posix", "TEMPLATE template0 LOCALE 'POSIX'", ascii),
+        ("ctype", "TEMPLATE template0 LC_CTYPE 'C'", ascii),
+        ("both_parts", "TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C'", ascii),
+        ("order_alone", "TEMPLATE template0 LC_COLLATE 'C'", all),
+        ("usual", "", all),
+    ] {
+        run(&client, &format!("CREATE DATABASE {name} {options}")).await;
+        let rules = "SELECT lower('ÉA') || ' ' || ('É' ILIKE 'é')";
+        assert_eq!(value(&connect(name).await, rules).await, expected, "{name}");
+    }
+
+    // The entries of a copied index would no longer match their rows.
+    run(&connect("usual").await, "CREATE TABLE t (name text); CREATE INDEX ON t (lower(name))")
+        .await;
+    assert_eq!(failure(&client, "CREATE DATABASE copy TEMPLATE usual LOCALE 'C'").await, "22023");
+}

@@ -250,8 +250,18 @@ fn locale_of(
     })?;
 
     let invalid = |message: String| SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
-    let locale = with_provider(options, libc, &before)?;
-    if !is_bare && (locale.order, locale.case_rules()) != (before.order, before.case_rules()) {
+    let mut locale = with_provider(options, libc, &before)?;
+
+    // The default of earlier releases goes by the name `C`, but maps all letters. The rows of a template may rest on that.
+    let is_inherited = !is_bare || given("lc_ctype").or(given("locale")).is_none();
+    if is_inherited && before.ctype.is_none() && locale.name().is_none() && ctype == "C" {
+        locale.ctype = None;
+        locale.collate.take_if(|name| name == "C");
+    }
+
+    let is_revised = template.is_some_and(|own| own.has_revised_text_rules);
+    let rules = |own: &Locale| (own.order, own.case_rules(), is_revised && own.is_written_as_c());
+    if !is_bare && rules(&locale) != rules(&before) {
         let shown = |locale: &Locale| {
             locale.name().cloned().or(locale.collate.clone()).unwrap_or_else(|| "C".to_owned())
         };
@@ -293,9 +303,6 @@ fn with_provider(options: &[DatabaseOption], libc: Locale, template: &Locale) ->
         })
     };
     let own = match provider.as_str() {
-        "libc" if libc.collate.as_deref() == Some("C") && libc.ctype == libc.collate => {
-            return Ok(Locale::default());
-        }
         "libc" => return Ok(libc),
         "icu" => Locale::of_icu(&name("icu_locale", &template.icu, "ICU locale")?)?,
         "builtin" => Locale::of_builtin(&name(
