@@ -42,9 +42,9 @@
 # make workflows checks .github with actionlint
 # make console   bundles server/console; needs Node, as the tests do
 # make deny      checks the licences, sources and advisories of the dependencies
-## Benchmarks. They take SHARDDB=binary and ARGS (docs/performance.md).
+## Benchmarks. They take SHARDDB=binary and ARGS (docs/performance.md). micromamba installs PostgreSQL 18, unless PG18_BIN names its programs.
 # make perf-tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial, -sizes
-# make perf-wide  a workload for each feature beside PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
+# make perf-wide  a workload for each feature
 # make perf-soak  10 GB under load, through maintenance and a restore; resumes, and takes MEGABYTES and MINUTES
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 
@@ -181,6 +181,7 @@ $(VENV)/perf-installed: tools/perf/requirements.txt $(VENV)/installed
 PERF := $(addprefix perf-,speed wide tpcc tpch trips growth endurance rolling idle instructions large serial sizes soak)
 .PHONY: $(PERF)
 
+$(addprefix perf-,speed tpcc tpch growth endurance large sizes): WITH_TOOLS := .ci/with-postgres-18
 perf-wide: WITH_TOOLS := PG18_PACKAGES=postgis .ci/with-postgres-18
 perf-soak: override ARGS += $(call option,MEGABYTES,megabytes) $(call option,MINUTES,minutes)
 

@@ -1,4 +1,4 @@
-"""Compares ShardDB with PostgreSQL on this machine. Tables go to standard output, progress to standard error."""
+"""Compares ShardDB with PostgreSQL 18 on this machine. Tables go to standard output, progress to standard error."""
 
 import argparse
 import math
@@ -41,6 +41,7 @@ def pattern(text: str) -> re.Pattern[str]:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="compare", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
+    pg_bin = os.environ.get("PG18_BIN", "/usr/lib/postgresql/18/bin")
 
     def add(name: str, summary: str, nodes: list[int] | None = None, seconds: int | None = None) -> argparse.ArgumentParser:
         formatter = argparse.ArgumentDefaultsHelpFormatter
@@ -48,7 +49,7 @@ def parse_arguments() -> argparse.Namespace:
         command.add_argument("binary", type=Path, help="of ShardDB")
         command.add_argument("--port", type=count, default=27100, help="the first port; PostgreSQL and each node take ten")
         command.add_argument("--dir", type=Path, default="/var/tmp", help="a folder on the disk to measure")
-        command.add_argument("--pg-bin", type=Path, default="/usr/lib/postgresql/15/bin", help="PostgreSQL's programs")
+        command.add_argument("--pg-bin", type=Path, default=pg_bin, help="PostgreSQL's programs")
         if nodes:
             command.add_argument("--nodes", type=count, nargs="+", default=nodes, help="cluster sizes")
         if seconds:
@@ -60,8 +61,7 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("--scale", type=count, default=4, help="size of the data, in 100,000 rows")
     command.add_argument("--parts", nargs="+", choices=speed.PARTS, default=list(speed.PARTS), help="what to run")
 
-    command = add("wide", "a workload for each feature, beside PostgreSQL 18, with the worst first", nodes=[1, 3])
-    command.set_defaults(pg_bin=os.environ.get("PG18_BIN", "/usr/lib/postgresql/18/bin"))
+    command = add("wide", "a workload for each feature, with the worst first", nodes=[1, 3])
     command.add_argument("--sizes", nargs="+", choices=SIZES, default=list(SIZES), help="of the inputs")
     command.add_argument("--only", type=pattern, default="", help="a regular expression for names such as 'json: paths'")
     command.add_argument("--by-processor", action="store_true", help="rank by processor time, which suits a busy machine")

@@ -16,7 +16,9 @@ from compare.server import Server
 # Low limits make a small database count as large, and a light load as heavy.
 LIMITS = {"range.max_bytes": 1_000_000, "range.max_load": 50, "placement.window_ms": 3000}
 LARGE_LIMITS = {"range.max_colocated_bytes": 1_000_000}
-PLACEMENT_ROUNDS_MAX = 30
+PLACEMENT_ROUNDS_MAX = 50
+# A range that was just gathered needs three rounds of samples before it is cut for its load.
+PLACEMENT_ROUNDS_AT_REST = 5
 PLACEMENT_RATE = 20
 WRITES_PER_SECOND = 10
 
@@ -89,7 +91,7 @@ class Application(ABC):
         for _ in range(PLACEMENT_ROUNDS_MAX):
             self.run(nodes, script, "-T", 3, "-R", rate)
             seen.append(first.psql("select range_id, leader, replicas, epoch from sharddb.ranges order by 1"))
-            if len(seen) > 3 and len(set(seen[-3:])) == 1:
+            if seen[-PLACEMENT_ROUNDS_AT_REST:].count(seen[-1]) == PLACEMENT_ROUNDS_AT_REST:
                 break
         else:
             progress("warning: ranges are still moving; measuring anyway")
