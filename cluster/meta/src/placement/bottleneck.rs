@@ -6,9 +6,6 @@ use crate::colocation::Obstacle;
 use base::meta_api::DiskState;
 use base::placement::{Bottleneck, PlacementMode, Resource};
 
-/// A node stands out if it uses so many more percent of its processors than the mean of the others.
-const MARGIN: usize = 20;
-
 /// Finds what keeps the writes of a range on one leader.
 type FindObstacle<'a> = &'a dyn Fn(&RangeView) -> Option<Obstacle>;
 
@@ -167,6 +164,7 @@ fn processor(layout: &Layout, obstacle: FindObstacle<'_>) -> Option<Bottleneck> 
 fn stands_out(layout: &Layout, node: &NodeView) -> bool {
     let others = layout.nodes.iter().filter(|other| other.id != node.id && other.is_up());
     let sum: usize = others.clone().map(|other| usize::from(other.processor_percent)).sum();
-    sum.checked_div(others.count())
-        .is_some_and(|mean| usize::from(node.processor_percent) >= mean + MARGIN)
+    sum.checked_div(others.count()).is_some_and(|mean| {
+        usize::from(node.processor_percent) >= mean + usize::from(NodeView::PERCENT_MARGIN)
+    })
 }

@@ -82,6 +82,14 @@ pub enum Health {
 }
 
 impl NodeView {
+    /// A node is clearly busier than another if it uses so many more percent of its processors.
+    pub(super) const PERCENT_MARGIN: u8 = 20;
+
+    /// True if it may use over a quarter more processor time.
+    pub(super) fn is_larger(&self, other: &NodeView) -> bool {
+        other.millicores > 0 && 4 * self.millicores > 5 * other.millicores
+    }
+
     pub(super) fn is_saturated(&self) -> bool {
         self.processor_percent >= NodeHeartbeat::SATURATED
     }

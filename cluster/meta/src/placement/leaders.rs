@@ -3,7 +3,7 @@
 
 use super::Round;
 use super::balance::{TOLERANCE, TRANSFERS_MAX, is_uneven};
-use super::layout::{Health, Layout, RangeView, Reason};
+use super::layout::{Health, Layout, NodeView, RangeView, Reason};
 use super::tally::Holder;
 use base::placement::Action;
 use base::{NodeId, RangeId};
@@ -41,6 +41,12 @@ fn busiest_leader(layout: &Layout, pinned: &Pinned) -> Option<NodeId> {
     loads.into_iter().find(|(_, load)| *load > least).map(|(node, _)| node)
 }
 
+/// A node that load has made slow gains only from one with more room. It stays marked as slow after that load has gone.
+fn relieves(slow: &NodeView, taker: &NodeView) -> bool {
+    let has_room = taker.processor_percent + NodeView::PERCENT_MARGIN <= slow.processor_percent;
+    !slow.is_delayed_by_load || taker.is_larger(slow) || slow.is_saturated() && has_room
+}
+
 impl<'a> Round<'a> {
     /// Moves leaders from slow nodes to other voters. Meta goes last: its next leader knows of no running step.
     pub(super) fn relieve_slow_nodes(&mut self, layout: &Layout) {
@@ -55,7 +61,7 @@ impl<'a> Round<'a> {
             if self.tally.transfers >= transfers_max
                 || !self.is_ready(range)
                 || self.tally.node(range.leader).view.health != Health::Slow
-                || self.stays_with_slow_leader(range, total_load)
+                || self.slows_its_leader(range, total_load)
             {
                 continue;
             }
@@ -64,6 +70,7 @@ impl<'a> Round<'a> {
             let fit = voters.filter(|node| {
                 matches!(node.view.health, Health::Live | Health::Starting)
                     && node.view.may_hold(range.range)
+                    && relieves(self.tally.node(range.leader).view, node.view)
             });
             let best = fit.min_by_key(|node| {
                 (!self.may_lead(range, node), range.rank(node.view), node.load, node.leaders)
@@ -74,29 +81,21 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// True if load has made a range's leader slow, and another leader would do no better.
-    fn stays_with_slow_leader(&self, range: &RangeView, total_load: u64) -> bool {
+    /// True for the hottest range, if it would make each of its voters slow in turn, and drive their other leaders away.
+    /// The signs are that it saturates this leader, or that an earlier one is still marked as slow.
+    fn slows_its_leader(&self, range: &RangeView, total_load: u64) -> bool {
         let leader = self.tally.node(range.leader).view;
-        let voters = || range.voters.iter().map(|node| self.tally.node(*node).view);
-        let is_smaller = leader.millicores > 0
-            && voters().any(|other| {
-                other.health == Health::Live && 4 * other.millicores > 5 * leader.millicores
-            });
-
-        // A node stays marked as slow for a while after its load has gone.
-        if leader.is_delayed_by_load && !leader.is_saturated() && !is_smaller {
-            return true;
-        }
-
-        // The hottest range would make each of its voters slow in turn, and drive their other leaders away.
         let loads = self.tally.takers().map(|node| match node.view.id == leader.id {
             true => node.load.saturating_sub(range.load),
             false => node.load,
         });
         let rest = total_load.saturating_sub(range.load);
         let is_hottest = range.load > rest.min(2 * loads.max().unwrap_or(0));
+
+        let voters = || range.voters.iter().map(|node| self.tally.node(*node).view);
         let slow_voters = voters().filter(|node| node.health == Health::Slow).count();
-        is_hottest && (2 * slow_voters > range.voters.len() || leader.is_saturated() && !is_smaller)
+        let has_larger = voters().any(|node| node.health == Health::Live && node.is_larger(leader));
+        is_hottest && (2 * slow_voters > range.voters.len() || leader.is_saturated() && !has_larger)
     }
 
     /// Brings leaders to their dominant gateways, and the main range to the oracle, as far as those have room.
