@@ -346,6 +346,8 @@ pub enum Bug {
     OwnReferencesMissed,
     /// The large values of a row that has changed before its lock are read at the statement's snapshot.
     ChunksOnlyAtSnapshot,
+    /// A transaction's own row with a missing chunk counts as damage, although its lock may be lost.
+    OwnRowProvesDamage,
     /// A patch is applied at a later entry than that at which it was read.
     PatchAppliedLate,
     /// A write does not reach the hot span of its key.

@@ -172,8 +172,14 @@ impl Txn {
             }
         }
 
-        let newest = self.get_one(&row).await?.unwrap_or_default();
-        Err(match newest.windows(id.len()).any(|bytes| bytes == id) {
+        // An own write proves no damage: after the loss of its lock, it may refer to a value that a rival has replaced.
+        let refers = |row: &[u8]| row.windows(id.len()).any(|bytes| bytes == id);
+        let ts = self.read_ts().expect("the latest state has a timestamp");
+        let mut stored = self.get_stored(vec![row.clone()], ts, self.id.or(self.reads_for)).await?;
+        let is_stored = stored.remove(&row).is_some_and(|row| refers(&row.0));
+        let is_damage = (is_stored || Bug::OwnRowProvesDamage.is_planted())
+            && self.get_one(&row).await?.is_some_and(|row| refers(&row));
+        Err(match is_damage {
             true => KvError::missing_chunk(key),
             false => KvError::WriteConflict { key: row, newer: Timestamp::ZERO },
         })

@@ -1,5 +1,6 @@
 //! Schedules after which a table must have exactly the chunks that its rows refer to.
 
+use super::failover::lose_locks;
 use super::script::{PROXY, Script, Verdict, require};
 use crate::trap::{Moment, Step};
 use crate::workload::statements::connection::Connection;
@@ -67,6 +68,19 @@ pub(super) async fn value_changes_before_the_lock(script: Script) -> Verdict {
 
     let found = join(reader.rows("SELECT length(body) FROM t FOR UPDATE"), commit).await.0;
     require(found.as_ref().is_ok_and(|rows| *rows == [[6]]), format!("the lock finds {found:?}"))
+}
+
+/// The buffered row refers to chunks that are gone. That is a conflict, and no damage.
+pub(super) async fn value_is_replaced_after_a_lost_lock(script: Script) -> Verdict {
+    let (mut slow, mut rival) = (run(&script, &[]).await?, script.connect(2).await);
+    slow.run("BEGIN; UPDATE t SET hits = 1 WHERE id = 1").await.expect("an update");
+    lose_locks(&script).await;
+    rival.run("UPDATE t SET body = 'second' WHERE id = 1").await.expect("an update");
+    script.collect_garbage().await;
+
+    let found = slow.rows("SELECT length(body) FROM t WHERE id = 1").await;
+    let is_conflict = found.as_ref().is_err_and(|error| format!("{error:?}").contains("40001"));
+    require(is_conflict, format!("the query gives {found:?}"))
 }
 
 /// More than one command carries.

@@ -188,6 +188,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         large_values::stored_row_is_deleted => Some(Bug::LockedReferencesMissed),
         large_values::own_row_is_deleted => Some(Bug::OwnReferencesMissed),
         large_values::value_changes_before_the_lock => Some(Bug::ChunksOnlyAtSnapshot),
+        large_values::value_is_replaced_after_a_lost_lock => Some(Bug::OwnRowProvesDamage),
         large_values::writer_waits_for_its_chunks => None,
         large_values::writer_waits_for_spilled_chunks => None,
         large_values::chunks_are_never_resolved => None,
