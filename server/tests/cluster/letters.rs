@@ -147,6 +147,34 @@ async fn a_database_with_the_locale_c_maps_only_ascii_letters() {
         assert_eq!(value(&connect(name).await, rules).await, expected, "{name}");
     }
 
+    let c = connect("c").await;
+    run(&c, r"CREATE DOMAIN small AS text CHECK (VALUE = lower(VALUE)); CREATE DOMAIN word AS text CHECK (VALUE ~ '^\w+$');
+        CREATE TABLE texts (id int PRIMARY KEY, body text, words tsvector GENERATED ALWAYS AS (to_tsvector('english', body)) STORED);
+        INSERT INTO texts VALUES (1, 'Über'), (2, 'über'); CREATE INDEX ON texts USING gin (to_tsvector('simple', body));
+        INSERT INTO texts VALUES (3, 'ÜBER'); UPDATE texts SET body = body || ' all'").await;
+    assert_eq!(failure(&c, "SELECT 'é'::word").await, "23514");
+    for (query, expected) in [
+        ("'Émile'::small", "Émile"),
+        ("to_tsvector('english', 'ÉCOLE Über a—b')", "'a—b':3 'École':1 'Über':2"),
+        ("ts_lexize('simple', 'ÉA')", "{Éa}"),
+        ("count(*) FROM ts_parse('default', 'a—b')", "1"),
+        (
+            "array_agg(id ORDER BY id) FROM texts WHERE words @@ plainto_tsquery('english', 'Über')",
+            "{1,3}",
+        ),
+        (
+            "array_agg(id ORDER BY id) FROM texts WHERE to_tsvector('simple', body) @@ 'Über'",
+            "{1,3}",
+        ),
+        ("count(*) FROM texts WHERE strpos(to_tsvector('german', body)::text, 'Ü') > 0", "2"),
+        (r"regexp_matches('Émile', '\w+')", "{mile}"),
+        (r"count(*) FROM regexp_split_to_table('aéb', '\W')", "2"),
+        (r"texticlike('É', 'é') OR texticregexeq('É', 'é') OR textregexeq('é', '\w')", "f"),
+    ] {
+        assert_eq!(value(&c, &format!("SELECT {query}")).await, expected, "{query}");
+    }
+    assert_eq!(value(&c, "SELECT count(*) FROM sharddb.check()").await, "0");
+
     // The entries of a copied index would no longer match their rows.
     run(&connect("usual").await, "CREATE TABLE t (name text); CREATE INDEX ON t (lower(name))")
         .await;

@@ -81,8 +81,12 @@ pub trait CatalogView: Send + Sync {
     fn collation(&self, oid: Oid) -> Option<Arc<Collation>> {
         Collation::built_in_by_oid(oid).cloned()
     }
-    /// True if the database has another locale than C.
+    /// See [`types::ObjectNames::has_locale`].
     fn has_locale(&self) -> bool {
+        false
+    }
+    /// See [`types::ObjectNames::has_ascii_letters`].
+    fn has_ascii_letters(&self) -> bool {
         false
     }
     /// See [`schema::descriptor::Database::has_revised_text_rules`].

@@ -24,10 +24,11 @@ fn own_call(name: &str, args: Vec<Expr>, ty: SqlType) -> SqlResult<Expr> {
 
 /// What a function or operator does that needs equal texts to have equal bytes.
 fn by_bytes(name: &str) -> Option<&'static str> {
-    Some(match name {
-        "~~" | "!~~" | "like" | "notlike" => "LIKE",
-        "~~*" | "!~~*" => "ILIKE",
+    Some(match without_type(name) {
+        "~~" | "!~~" | "like" | "notlike" | "nlike" => "LIKE",
+        "~~*" | "!~~*" | "iclike" | "icnlike" => "ILIKE",
         "~" | "!~" | "~*" | "!~*" => "regular expressions",
+        "regexeq" | "regexne" | "icregexeq" | "icregexne" => "regular expressions",
         _ if name.starts_with("regexp_") => "regular expressions",
         "strpos" | "position" | "replace" | "split_part" | "starts_with" | "^@"
         | "string_to_array" | "string_to_table" => "substring searches",
@@ -35,6 +36,11 @@ fn by_bytes(name: &str) -> Option<&'static str> {
         | "array_replace" => "searches in arrays",
         _ => return None,
     })
+}
+
+/// The functions behind the operators begin with a type, as `texticlike` does.
+fn without_type(name: &str) -> &str {
+    ["text", "bpchar", "name"].iter().find_map(|ty| name.strip_prefix(ty)).unwrap_or(name)
 }
 
 pub(super) fn maps_case(name: &str) -> bool {
@@ -55,6 +61,7 @@ fn may_know_letters(name: &str, args: &[Expr]) -> bool {
             && !pattern.split('\\').skip(1).any(has_class)
     };
     name.ends_with('*')
+        || without_type(name).starts_with("ic")
         || args.len() > 2
         || !matches!(args[1].as_const(), Some(Datum::Text(pattern)) if is_plain(pattern))
 }
@@ -328,6 +335,17 @@ impl Assigner<'_, '_> {
         Ok(self.equality(inputs, ty).filter(|_| has_form()))
     }
 
+    /// Under the collation `C`, a pattern knows only ASCII. The function or operator stays, so that indexes serve it. The type of
+    /// its pattern tells it the rules.
+    pub(super) fn restrict_pattern(&mut self, name: &str, args: &mut [Expr], inputs: Derived) {
+        if self.knows_only_ascii(inputs)
+            && is_collatable(args[1].ty)
+            && may_know_letters(name, args)
+        {
+            relabel(&mut args[1], Some(BuiltinLocale::Ascii.case_rules()));
+        }
+    }
+
     fn call(&mut self, expr: &mut Expr, inputs: Derived) -> SqlResult<()> {
         let ty = expr.ty;
         let ExprKind::Call(callee, args) = &mut expr.kind else { return Ok(()) };
@@ -352,10 +370,7 @@ impl Assigner<'_, '_> {
         self.check_by_bytes(name, inputs)?;
 
         if matches_pattern(name) && self.knows_only_ascii(inputs) {
-            // The function or operator stays, so that indexes serve it. The type of its pattern tells it the rules.
-            if is_collatable(args[1].ty) && may_know_letters(name, args) {
-                relabel(&mut args[1], Some(BuiltinLocale::Ascii.case_rules()));
-            }
+            self.restrict_pattern(name, args, inputs);
             return Ok(());
         }
 

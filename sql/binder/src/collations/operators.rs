@@ -1,5 +1,6 @@
 //! The collations of the columns that operators compute, and the rules by which they sort and group.
 
+use super::exprs::matches_pattern;
 use super::{Assigner, Derived, relabel};
 use crate::make::{add_columns, oid_constant, sort_flags};
 use functions::Aggregate;
@@ -132,6 +133,12 @@ impl Assigner<'_, '_> {
                     args.push(oid_constant(rules.oid()));
                     *function = functions::lookup("collation.string_to_table")[0];
                 }
+                Ok(derived)
+            }
+
+            FunctionSource::Set(function) if matches_pattern(function.name) => {
+                let derived = self.all(args.iter_mut())?;
+                self.restrict_pattern(function.name, args, derived);
                 Ok(derived)
             }
             _ => self.all(args),

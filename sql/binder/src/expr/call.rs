@@ -192,6 +192,7 @@ impl Binder<'_> {
                 let is_revised = |own: Oid| {
                     config::is_revised(own, declared[0]) && stems != Stems::Legacy
                         || stems.revise(own, declared[0])
+                        || self.context.catalog.has_ascii_letters()
                 };
                 let is_built_in = matches!(args[0].as_const(), Some(&Datum::Oid(own @ ..=types::BUILT_IN_MAX)) if !is_revised(own));
                 if is_built_in { function } else { functions::with_catalog(function) }

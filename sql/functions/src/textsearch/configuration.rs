@@ -1,6 +1,7 @@
 //! Configurations, which say the dictionaries for each kind of token.
 
 use super::dictionary::{Answer, Dictionary, Form, unknown};
+use super::letters::Letters;
 use super::parser::{KINDS, Kind, Token, Tokens};
 use super::thesaurus::Thesaurus;
 use std::borrow::Cow;
@@ -16,7 +17,10 @@ use types::{Oid, Settings, SqlResult};
 type Mappings = Vec<Vec<Dictionary>>;
 
 #[derive(Debug)]
-pub(super) struct Configuration(Cow<'static, [Vec<Dictionary>]>);
+pub(super) struct Configuration {
+    mappings: Cow<'static, [Vec<Dictionary>]>,
+    letters: Letters,
+}
 
 /// Those of the languages, and then `simple`: each with all kinds of [`Stems`].
 static BUILT_IN: LazyLock<Vec<[Mappings; Stems::ALL.len()]>> = LazyLock::new(|| {
@@ -45,13 +49,17 @@ static BUILT_IN: LazyLock<Vec<[Mappings; Stems::ALL.len()]>> = LazyLock::new(|| 
 
 impl Configuration {
     pub(super) fn find(oid: Oid, settings: &Settings) -> SqlResult<Configuration> {
+        let letters = Letters::of_database(settings);
         let plain =
             config::language_of(oid, REGCONFIG).or((oid == SIMPLE).then_some(LANGUAGES.len()));
         let twin = config::language_of_twin(oid, REGCONFIG).map(|at| (at, Stems::Postgres18));
         if let Some((at, stems)) =
             plain.map(|at| (at, super::stemmer::of_database(settings))).or(twin)
         {
-            return Ok(Configuration(Cow::Borrowed(&BUILT_IN[at][stems as usize][..])));
+            return Ok(Configuration {
+                mappings: Cow::Borrowed(&BUILT_IN[at][stems as usize][..]),
+                letters,
+            });
         }
 
         let found = settings.names.as_ref().and_then(|names| names.0.search_mappings(oid));
@@ -68,7 +76,7 @@ impl Configuration {
                 own.push(dictionary.clone());
             }
         }
-        Ok(Configuration(Cow::Owned(mappings)))
+        Ok(Configuration { mappings: Cow::Owned(mappings), letters })
     }
 }
 
@@ -95,6 +103,7 @@ impl ParsedWord<'_> {
 /// Cuts a text into tokens and looks each up.
 pub(super) struct Lexemes<'c, 'a> {
     mappings: &'c [Vec<Dictionary>],
+    letters: Letters,
     tokens: Tokens<'a>,
     /// Those that a thesaurus has looked at.
     ahead: VecDeque<Token<'a>>,
@@ -112,8 +121,9 @@ pub(super) fn lexemes<'c, 'a>(
 ) -> Lexemes<'c, 'a> {
     let (ahead, repeated) = Default::default();
     Lexemes {
-        mappings: &configuration.0,
-        tokens: Tokens::new(text),
+        mappings: &configuration.mappings,
+        letters: configuration.letters,
+        tokens: Tokens::new(text, configuration.letters),
         ahead,
         repeated,
         position: start,
@@ -138,7 +148,7 @@ impl<'a> Lexemes<'_, 'a> {
                     }
                 }
 
-                _ => match dictionary.answer(word) {
+                _ => match dictionary.answer(word, self.letters) {
                     Answer::Unknown => {}
                     Answer::Filtered(word) => filtered = Some(word),
                     Answer::Forms(forms) => return Some((forms, 0)),

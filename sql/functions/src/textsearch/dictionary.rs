@@ -1,10 +1,10 @@
 //! Dictionaries, which make lexemes of words.
 
 use super::ispell::Ispell;
+use super::letters::Letters;
 use super::stemmer;
 use super::thesaurus::Thesaurus;
 use crate::extension::unaccented;
-use crate::text::lower_case;
 use std::collections::{HashMap, HashSet};
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, LazyLock};
@@ -172,9 +172,12 @@ impl<'a> Options<'a> {
         }
     }
 
-    fn stop_words(&self) -> StopWords {
+    fn stop_words(&self, letters: Letters) -> StopWords {
         let (name, file) = self.get("stopwords")?;
-        let own = file.lines().filter_map(|line| line.split_whitespace().next()).map(lower_case);
+        let own = file
+            .lines()
+            .filter_map(|line| line.split_whitespace().next())
+            .map(|word| letters.lower(word));
         Some(STOP_WORDS.get(name).map_or_else(|| Kept::new(own.collect()), Kept::clone))
     }
 }
@@ -215,7 +218,7 @@ impl Dictionary {
 
     /// Reads a definition, unless the cache has it.
     pub fn new(definition: Definition<'_>, settings: &Settings) -> SqlResult<Dictionary> {
-        type Key = (Vec<u8>, Option<Dictionary>, Stems);
+        type Key = (Vec<u8>, Option<Dictionary>, Stems, Letters);
         static CACHE: LazyLock<SharedCache<Key, Dictionary>> =
             LazyLock::new(|| Cache::new(share(BUDGET_SHARE), usize::MAX).shared());
 
@@ -228,14 +231,15 @@ impl Dictionary {
             .then(|| Dictionary::find(definition.base, settings))
             .transpose()?;
 
-        let stems = stemmer::of_database(settings);
-        let key = (definition.digest.to_vec(), base.clone(), stems);
+        let (stems, letters) = (stemmer::of_database(settings), Letters::of_database(settings));
+        let key = (definition.digest.to_vec(), base.clone(), stems, letters);
         if let Some(known) = CACHE.get(&key) {
             return Ok(known);
         }
 
         let meter = Meter::start();
-        let made = Dictionary::read(definition.template, &Options::of(definition)?, base, stems)?;
+        let made =
+            Dictionary::read(definition.template, &Options::of(definition)?, base, stems, letters)?;
         CACHE.insert(key, made.clone(), size_of::<(Key, Dictionary)>() + meter.bytes());
         Ok(made)
     }
@@ -245,11 +249,12 @@ impl Dictionary {
         options: &Options<'_>,
         base: Option<Dictionary>,
         stems: Stems,
+        letters: Letters,
     ) -> SqlResult<Dictionary> {
         Ok(match template {
             SIMPLE_TEMPLATE => Dictionary::Simple {
                 accepts: options.truth("accept", true)?,
-                stop_words: options.stop_words(),
+                stop_words: options.stop_words(letters),
             },
             SNOWBALL_TEMPLATE => {
                 let name = options.need("Language")?.0;
@@ -257,21 +262,25 @@ impl Dictionary {
                     let message = format!("no Snowball stemmer available for language \"{name}\" and encoding \"UTF8\"");
                     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
                 })?;
-                Dictionary::Snowball { language, stems, stop_words: options.stop_words() }
+                Dictionary::Snowball { language, stems, stop_words: options.stop_words(letters) }
             }
 
             SYNONYM_TEMPLATE => {
                 let keeps_case = options.truth("casesensitive", false)?;
                 let cased =
-                    |word: &str| if keeps_case { word.to_owned() } else { lower_case(word) };
+                    |word: &str| if keeps_case { word.to_owned() } else { letters.lower(word) };
                 let lines = options.need("Synonyms")?.1.lines().map(str::split_whitespace);
                 let pairs = lines
                     .filter_map(|mut words| Some((cased(words.next()?), cased(words.next()?))));
                 Dictionary::Synonym { words: Kept::new(pairs.collect()), keeps_case }
             }
             ISPELL_TEMPLATE => {
-                let words = Ispell::new(options.need("AffFile")?.1, options.need("DictFile")?.1)?;
-                Dictionary::Ispell { words: Kept::new(words), stop_words: options.stop_words() }
+                let words =
+                    Ispell::new(options.need("AffFile")?.1, options.need("DictFile")?.1, letters)?;
+                Dictionary::Ispell {
+                    words: Kept::new(words),
+                    stop_words: options.stop_words(letters),
+                }
             }
             THESAURUS_TEMPLATE => {
                 let (file, base) =
@@ -279,6 +288,7 @@ impl Dictionary {
                 Dictionary::Thesaurus(Kept::new(Thesaurus::new(
                     file,
                     base.unwrap_or(Dictionary::SIMPLE),
+                    letters,
                 )?))
             }
 
@@ -291,14 +301,14 @@ impl Dictionary {
         })
     }
 
-    pub(super) fn answer(&self, word: &str) -> Answer {
+    pub(super) fn answer(&self, word: &str, letters: Letters) -> Answer {
         let one = |word: String| Answer::Forms(vec![Form { word, ..Form::default() }]);
         let stops = |list: &StopWords, word: &str| {
             word.is_empty() || list.as_ref().is_some_and(|list| list.contains(word))
         };
         match self {
             Dictionary::Simple { stop_words, .. } | Dictionary::Snowball { stop_words, .. } => {
-                match (self, lower_case(word)) {
+                match (self, letters.lower(word)) {
                     (_, word) if stops(stop_words, &word) => Answer::Forms(Vec::new()),
                     (Dictionary::Simple { accepts: false, .. }, _) => Answer::Unknown,
                     (&Dictionary::Snowball { language, stems, .. }, word)
@@ -315,12 +325,12 @@ impl Dictionary {
 
             Dictionary::Synonym { words, keeps_case } => {
                 let found =
-                    if *keeps_case { words.get(word) } else { words.get(&lower_case(word)) };
+                    if *keeps_case { words.get(word) } else { words.get(&letters.lower(word)) };
                 let Some(found) = found else { return Answer::Unknown };
                 let word = found.strip_suffix('*').unwrap_or(found).to_owned();
                 Answer::Forms(vec![Form { is_prefix: word != *found, word, ..Form::default() }])
             }
-            Dictionary::Ispell { words, stop_words } => match words.forms(&lower_case(word)) {
+            Dictionary::Ispell { words, stop_words } => match words.forms(&letters.lower(word)) {
                 forms if forms.is_empty() => Answer::Unknown,
                 forms => Answer::Forms(
                     forms.into_iter().filter(|form| !stops(stop_words, &form.word)).collect(),

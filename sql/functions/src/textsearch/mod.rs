@@ -12,6 +12,7 @@ mod french;
 mod headline;
 mod ispell;
 mod json;
+mod letters;
 mod locations;
 mod matching;
 mod parser;

@@ -1,6 +1,7 @@
 //! A thesaurus puts phrases in the place of others. Its file has lines such as `supernovae stars : sn`.
 
 use super::dictionary::{Answer, Dictionary, Form, bad_file};
+use super::letters::Letters;
 use std::collections::HashMap;
 use types::SqlResult;
 
@@ -13,6 +14,7 @@ const WAYS_MAX: usize = 64;
 #[derive(Debug)]
 pub struct Thesaurus {
     base: Dictionary,
+    letters: Letters,
     /// The beginnings of all phrases as a tree, whose root is the first.
     nodes: Vec<Node>,
 }
@@ -25,8 +27,8 @@ struct Node {
 }
 
 impl Thesaurus {
-    pub(super) fn new(file: &str, base: Dictionary) -> SqlResult<Thesaurus> {
-        let mut own = Thesaurus { base, nodes: vec![Node::default()] };
+    pub(super) fn new(file: &str, base: Dictionary, letters: Letters) -> SqlResult<Thesaurus> {
+        let mut own = Thesaurus { base, letters, nodes: vec![Node::default()] };
         for line in
             file.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
         {
@@ -73,7 +75,7 @@ impl Thesaurus {
     }
 
     fn read(&self, word: &str) -> Option<Vec<Form>> {
-        match self.base.answer(word) {
+        match self.base.answer(word, self.letters) {
             Answer::Unknown => None,
             Answer::Forms(forms) => Some(forms),
             Answer::Filtered(word) => Some(vec![Form { word, ..Form::default() }]),

@@ -1,6 +1,7 @@
 //! What parser and dictionaries do, to look at: `ts_parse`, `ts_token_type`, `ts_lexize`.
 
 use super::dictionary::{Answer, Dictionary, unknown};
+use super::letters::Letters;
 use super::parser::{KINDS, Tokens};
 use super::{Args, Context};
 
@@ -26,10 +27,11 @@ fn check_parser(datum: &Datum) -> SqlResult<()> {
     }
 }
 
-fn parse(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
+fn parse(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     check_parser(&args[0])?;
     let row = |(kind, text): (i32, &str)| Ok(vec![Datum::Int4(kind), Datum::Text(text.into())]);
-    let tokens = Tokens::new(text_of(&args[1])?).map(|token| (token.kind as i32, token.text));
+    let tokens = Tokens::new(text_of(&args[1])?, Letters::of_database(context.settings))
+        .map(|token| (token.kind as i32, token.text));
     Ok(Box::new(tokens.map(row).collect::<Vec<_>>().into_iter()))
 }
 
@@ -43,7 +45,8 @@ fn kinds(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
 
 fn lexize(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Oid(dictionary) = args[0] else { return Ok(Datum::Null) };
-    Ok(match Dictionary::find(dictionary, context.settings)?.answer(text_of(&args[1])?) {
+    let dictionary = Dictionary::find(dictionary, context.settings)?;
+    Ok(match dictionary.answer(text_of(&args[1])?, Letters::of_database(context.settings)) {
         Answer::Unknown => Datum::Null,
         Answer::Forms(forms) => {
             plain_array(TEXT, forms.into_iter().map(|form| Datum::Text(form.word.into())).collect())

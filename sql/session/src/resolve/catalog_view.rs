@@ -86,11 +86,11 @@ impl CatalogView for StatementContext {
     }
 
     fn has_locale(&self) -> bool {
-        let is_ascii = |own: &Arc<catalog::Database>| {
-            own.has_revised_text_rules && own.locale.is_written_as_c()
-        };
         types::ObjectNames::has_locale(self)
-            || self.catalog.database(self.shared.database).is_some_and(is_ascii)
+    }
+
+    fn has_ascii_letters(&self) -> bool {
+        types::ObjectNames::has_ascii_letters(self)
     }
 
     fn has_revised_text_rules(&self) -> bool {

@@ -31,6 +31,12 @@ impl types::ObjectNames for StatementContext {
 
     fn has_locale(&self) -> bool {
         self.locale().is_some_and(|locale| locale.order != 0 || locale.case_rules().is_some())
+            || types::ObjectNames::has_ascii_letters(self)
+    }
+
+    fn has_ascii_letters(&self) -> bool {
+        let database = self.catalog.database(self.shared.database);
+        database.is_some_and(|own| own.has_revised_text_rules && own.locale.is_written_as_c())
     }
 
     fn stems(&self) -> types::textsearch::config::Stems {

@@ -98,8 +98,13 @@ pub trait ObjectNames: Send + Sync {
         false
     }
 
-    /// True if the database has another locale than C.
+    /// True unless the database sorts text by bytes and maps the case of each letter by itself.
     fn has_locale(&self) -> bool {
+        false
+    }
+
+    /// True if the database's LC_CTYPE is `C`, which knows only the letters of ASCII.
+    fn has_ascii_letters(&self) -> bool {
         false
     }
 

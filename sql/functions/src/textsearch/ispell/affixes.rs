@@ -2,7 +2,7 @@
 
 use super::super::dictionary::bad_file;
 use super::{ANYWHERE, BEGIN, FORBID, LAST, MIDDLE, ONLY, PERMIT};
-use crate::text::lower_case;
+use crate::textsearch::letters::Letters;
 use regex::Regex;
 use std::collections::HashMap;
 use types::{SqlError, SqlResult, sqlstate};
@@ -32,6 +32,7 @@ enum Notation {
 
 #[derive(Debug, Default)]
 pub(super) struct Affixes {
+    letters: Letters,
     /// Both by their texts.
     pub(super) prefixes: HashMap<String, Vec<Affix>>,
     pub(super) suffixes: HashMap<String, Vec<Affix>>,
@@ -56,8 +57,8 @@ const COMPOUNDING: &[(&str, u8)] = &[
 ];
 
 impl Affixes {
-    pub(super) fn new(file: &str) -> SqlResult<Affixes> {
-        let mut own = Affixes::default();
+    pub(super) fn new(file: &str, letters: Letters) -> SqlResult<Affixes> {
+        let mut own = Affixes { letters, ..Affixes::default() };
         let is_hunspell = |line: &str| {
             ["PFX", "SFX", "COMPOUNDFLAG", "COMPOUNDMIN"].iter().any(|word| line.starts_with(word))
         };
@@ -116,7 +117,7 @@ impl Affixes {
         mut affix: Affix,
     ) -> SqlResult<()> {
         if !matches!(condition, "" | ".") {
-            let pattern = lower_case(&if is_suffix {
+            let pattern = self.letters.lower(&if is_suffix {
                 format!("{condition}$")
             } else {
                 format!("^{condition}")
@@ -137,7 +138,7 @@ impl Affixes {
             affix.compounding |= ANYWHERE;
         }
         let all = if is_suffix { &mut self.suffixes } else { &mut self.prefixes };
-        all.entry(lower_case(text)).or_default().push(affix);
+        all.entry(self.letters.lower(text)).or_default().push(affix);
         Ok(())
     }
 
@@ -183,7 +184,7 @@ impl Affixes {
                     let (flag, compounding) = (self.flag(flag)?, self.marks(marks)?.1);
                     let affix = Affix {
                         flag,
-                        strip: lower_case(plain(strip)),
+                        strip: self.letters.lower(plain(strip)),
                         condition: None,
                         crosses,
                         compounding,
@@ -229,7 +230,7 @@ impl Affixes {
                         .unwrap_or(("", change));
                     let affix = Affix {
                         flag,
-                        strip: lower_case(strip),
+                        strip: self.letters.lower(strip),
                         condition: None,
                         crosses,
                         compounding,

@@ -3,7 +3,7 @@
 mod affixes;
 
 use super::dictionary::Form;
-use crate::text::lower_case;
+use super::letters::Letters;
 use affixes::{Affix, Affixes, Flag};
 use std::collections::HashMap;
 use types::SqlResult;
@@ -48,9 +48,9 @@ impl Affix {
 }
 
 impl Ispell {
-    pub(super) fn new(affix_file: &str, word_file: &str) -> SqlResult<Ispell> {
+    pub(super) fn new(affix_file: &str, word_file: &str, letters: Letters) -> SqlResult<Ispell> {
         let (affixes, mut words) =
-            (Affixes::new(affix_file)?, HashMap::<Box<str>, (Vec<Flag>, u8)>::new());
+            (Affixes::new(affix_file, letters)?, HashMap::<Box<str>, (Vec<Flag>, u8)>::new());
         for entry in word_file.lines().filter_map(|line| line.split_whitespace().next()) {
             let (word, marks) = entry.split_once('/').unwrap_or((entry, ""));
             let (flags, mut places) = affixes.marks(marks)?;
@@ -59,7 +59,7 @@ impl Ispell {
             }
 
             // A word may stand alone if any of its entries may.
-            let known = words.entry(lower_case(word).into()).or_insert((Vec::new(), ONLY));
+            let known = words.entry(letters.lower(word).into()).or_insert((Vec::new(), ONLY));
             known.0.extend(flags);
             known.1 = (known.1 | places) & ANYWHERE | known.1 & places & ONLY;
         }

@@ -83,7 +83,7 @@ impl Tokens<'_> {
         if self.wants_host.take() {
             return None;
         }
-        let mut rest = Tokens::new(self.text.get(at..)?);
+        let mut rest = Tokens::new(self.text.get(at..)?, self.letters);
         rest.wants_host.set(true);
         let host = rest.next().filter(|token| token.kind == Kind::Host)?;
         Some(TokenMatch::new(Kind::Email, at + host.text.len()))

@@ -13,6 +13,7 @@ mod numbers;
 mod paths;
 mod words;
 
+use super::letters::Letters;
 use std::cell::Cell;
 
 /// What a token is. The numbers are PostgreSQL's.
@@ -114,10 +115,10 @@ const MARK: u8 = 0x81;
 const OTHER: u8 = 0x01;
 
 /// What stands for the bytes of a character.
-fn class_of(c: char) -> u8 {
+fn class_of(c: char, letters: Letters) -> u8 {
     match c {
         c if c.is_ascii() => c as u8,
-        c if c.is_alphabetic() => LETTER,
+        c if letters == Letters::Ascii || c.is_alphabetic() => LETTER,
         c if c.is_whitespace() && c != '\u{a0}' => b' ',
         '\u{300}'..='\u{36f}' | '\u{200b}'..='\u{200f}' | '\u{fe00}'..='\u{fe0f}' => MARK,
         _ => OTHER,
@@ -127,6 +128,7 @@ fn class_of(c: char) -> u8 {
 /// Gives one token after the other.
 pub(super) struct Tokens<'a> {
     text: &'a str,
+    letters: Letters,
     /// See [`class_of`].
     bytes: Vec<u8>,
     at: usize,
@@ -138,12 +140,13 @@ pub(super) struct Tokens<'a> {
 }
 
 impl<'a> Tokens<'a> {
-    pub(super) fn new(text: &'a str) -> Tokens<'a> {
+    pub(super) fn new(text: &'a str, letters: Letters) -> Tokens<'a> {
         Tokens {
             text,
+            letters,
             bytes: text
                 .chars()
-                .flat_map(|c| std::iter::repeat_n(class_of(c), c.len_utf8()))
+                .flat_map(|c| std::iter::repeat_n(class_of(c, letters), c.len_utf8()))
                 .collect(),
             at: 0,
             next: Next::Any,
