@@ -58,6 +58,8 @@ impl Version {
     pub const DATABASE_SAFE_POINTS: Version = Version(10);
     /// A store may hold its intents in memory, with a journal in place of their keys.
     pub const BUFFERED_INTENTS: Version = Version(10);
+    /// A heartbeat has the node's CPU limit, and says whether load has delayed it.
+    pub const CPU_LIMITS: Version = Version(10);
 
     /// The version of the previous release, which is the lowest at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(9);

@@ -34,6 +34,14 @@ pub(crate) struct Pace {
     pub(crate) millicores: u32,
 }
 
+/// The delay in one second.
+#[derive(Clone, Copy, Default)]
+struct Sample {
+    all: Duration,
+    /// The part that is due to the disk. A CPU limit can explain the rest, since a pause also delays round trips.
+    disk: Duration,
+}
+
 /// The latest samples of a delay.
 #[derive(Default)]
 struct Delays {
@@ -58,7 +66,7 @@ impl Delays {
 #[derive(Default)]
 struct DelayWatch {
     all: Delays,
-    /// Here a sample counts as 0 if the node has saturated its processors meanwhile.
+    /// Here only the disk counts while the node saturates its processors.
     unsaturated: Delays,
     percents: [u8; SAMPLES],
     /// The shortest round trip to each node. Distance is no fault.
@@ -77,16 +85,16 @@ impl DelayWatch {
     }
 
     /// Takes a sample that has lasted for `elapsed`, with the processor time that was used in it.
-    fn add(&mut self, sample: Duration, elapsed: Duration, used: ProcessorUse) -> Pace {
+    fn add(&mut self, sample: Sample, elapsed: Duration, used: ProcessorUse) -> Pace {
         let allowed = (elapsed * used.millicores / 1000).as_micros();
         let percent =
             (100 * used.time.as_micros()).checked_div(allowed).unwrap_or(0).min(100) as u8;
         self.percents.rotate_left(1);
         self.percents[SAMPLES - 1] = percent;
 
-        let delay = self.all.add(sample);
+        let delay = self.all.add(sample.all);
         let is_saturated = percent >= NodeHeartbeat::SATURATED;
-        let unsaturated = self.unsaturated.add(if is_saturated { Duration::ZERO } else { sample });
+        let unsaturated = self.unsaturated.add(if is_saturated { sample.disk } else { sample.all });
         let percents: usize = self.percents.into_iter().map(usize::from).sum();
         Pace {
             delay,
@@ -112,11 +120,11 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
     }
 }
 
-async fn sample_delay(node: &Node, watch: &mut DelayWatch) -> Duration {
+async fn sample_delay(node: &Node, watch: &mut DelayWatch) -> Sample {
     // A node is slow only in comparison with others.
     if node.is_alone.load(Ordering::Relaxed) {
         node.clock.sleep(LOOKS * LOOK_EVERY).await;
-        return Duration::ZERO;
+        return Sample::default();
     }
 
     let mut probes = Vec::new();
@@ -124,7 +132,8 @@ async fn sample_delay(node: &Node, watch: &mut DelayWatch) -> Duration {
         probes.push(round_trip(node, other));
     }
     let (local, round_trips) = join(local_delay(node), join_all(probes)).await;
-    local.max(watch.network_delay(round_trips.into_iter().flatten()))
+    let network = watch.network_delay(round_trips.into_iter().flatten());
+    Sample { all: local.all.max(network), ..local }
 }
 
 async fn round_trip(node: &Node, other: NodeId) -> Option<(NodeId, Duration)> {
@@ -134,7 +143,7 @@ async fn round_trip(node: &Node, other: NodeId) -> Option<(NodeId, Duration)> {
 }
 
 /// A share of the time in which the process has stood still, or has waited for one write or sync.
-async fn local_delay(node: &Node) -> Duration {
+async fn local_delay(node: &Node) -> Sample {
     let (mut paused, mut waited) = (Duration::ZERO, Duration::ZERO);
     for _ in 0..LOOKS {
         let (begun, before) = (node.clock.now(), node.raft.disk_waits());
@@ -148,7 +157,7 @@ async fn local_delay(node: &Node) -> Duration {
             waited += LOOK_EVERY;
         }
     }
-    paused / 2 + waited / 4
+    Sample { all: paused / 2 + waited / 4, disk: waited / 4 }
 }
 
 #[cfg(test)]
@@ -166,16 +175,18 @@ mod tests {
     #[test]
     fn a_delay_is_blamed_on_load_only_if_it_arose_at_the_cpu_limit() {
         let mut watch = DelayWatch::default();
-        let mut for_seconds = |seconds, delay, used| {
-            let [delay, time, elapsed] = [delay, used, 1000].map(Duration::from_millis);
-            let used = ProcessorUse { time, millicores: 200 };
-            let pace = (0..seconds).map(|_| watch.add(delay, elapsed, used)).last().unwrap();
+        let mut for_seconds = |seconds, (all, disk), used| {
+            let [all, disk, time, elapsed] = [all, disk, used, 1000].map(Duration::from_millis);
+            let (sample, used) = (Sample { all, disk }, ProcessorUse { time, millicores: 200 });
+            let pace = (0..seconds).fold(Pace::default(), |_, _| watch.add(sample, elapsed, used));
             (pace.delay.as_millis(), pace.is_delayed_by_load, pace.processor_percent)
         };
-        assert_eq!(for_seconds(5, 0, 20), (0, false, 10));
-        assert_eq!(for_seconds(3, 90, 200), (90, true, 64));
-        assert_eq!(for_seconds(10, 0, 0), (90, true, 0));
-        assert_eq!(for_seconds(3, 80, 100), (90, false, 30));
+        assert_eq!(for_seconds(5, (0, 0), 20), (0, false, 10));
+        assert_eq!(for_seconds(3, (90, 0), 200), (90, true, 64));
+        assert_eq!(for_seconds(10, (0, 0), 0), (90, true, 0));
+        assert_eq!(for_seconds(3, (80, 0), 100), (90, false, 30));
+        assert_eq!(for_seconds(70, (90, 0), 200), (90, true, 100));
+        assert_eq!(for_seconds(3, (90, 80), 200), (90, false, 100));
     }
 
     #[test]

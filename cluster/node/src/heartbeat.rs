@@ -186,6 +186,7 @@ impl Node {
         snapshots.hold(None, self.watermark.drawn());
         let is_by_database = snapshots.lowest() < snapshots.highest()
             && self.client.active_version() >= Version::DATABASE_SAFE_POINTS;
+        let tells_limit = self.client.active_version() >= Version::CPU_LIMITS;
 
         NodeHeartbeat {
             node: self.id,
@@ -200,8 +201,8 @@ impl Node {
             leads: found.reports,
             leaders: found.leaders,
             processor_percent: Since(pace.processor_percent),
-            millicores: Since(pace.millicores),
-            is_delayed_by_load: Since(pace.is_delayed_by_load),
+            millicores: Since(if tells_limit { pace.millicores } else { 0 }),
+            is_delayed_by_load: Since(tells_limit && pace.is_delayed_by_load),
         }
     }
 }

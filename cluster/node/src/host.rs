@@ -14,11 +14,11 @@ use std::time::Duration;
 use storage::DiskUsage;
 
 /// The processor time that the process has used, and that it may use.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub struct ProcessorUse {
     /// Since the start of the process.
     pub time: Duration,
-    /// The present limit, in thousandths of a core. 0 if it is not known.
+    /// The present limit, in thousandths of a core.
     pub millicores: u32,
 }
 
@@ -73,10 +73,7 @@ pub trait Host: Outbox + Send + Sync + 'static {
     /// The recent load of the process.
     fn samples(&self) -> Vec<Sample>;
 
-    /// The default is for a host that does not measure it.
-    fn processor_use(&self) -> ProcessorUse {
-        ProcessorUse::default()
-    }
+    fn processor_use(&self) -> ProcessorUse;
 
     /// Runs SQL for the command line, as a superuser and within the memory budget.
     fn run_sql(

@@ -46,9 +46,11 @@ fn leader_writes(layout: &Layout, goal: &Goal, obstacle: FindObstacle<'_>) -> Op
     // The setting may be too high for the machine. But a leader can also be busy with its own clients' queries.
     let led: u64 =
         layout.ranges.iter().filter(|own| own.leader == leader.id).map(|own| own.load).sum();
-    let fills_node = is_saturated
-        && stands_out(layout, leader)
-        && writes > (led / 2).max(goal.range_load_max / 20);
+    let least = match leader.millicores {
+        millicores @ 1..1000 => goal.range_load_max / 20 * u64::from(millicores) / 1000,
+        _ => goal.range_load_max / 20,
+    };
+    let fills_node = is_saturated && stands_out(layout, leader) && writes > least.max(led / 2);
 
     (writes > goal.range_load_max || fills_node).then(|| Bottleneck {
         resource: Resource::LeaderWrites,

@@ -55,7 +55,14 @@ impl<'a> Round<'a> {
         }
 
         let total_load = data_ranges(layout).map(|range| range.load).sum();
-        let meta = layout.ranges.first().filter(|first| first.range == RangeId::META);
+        let main = data_ranges(layout).find(|range| 2 * range.load > total_load);
+        // The transactions of the main range draw their timestamps for free while meta is led beside it.
+        let meta = layout.ranges.first().filter(|first| {
+            let is_held = |main: &RangeView| {
+                main.leader == first.leader && self.slows_its_leader(main, total_load)
+            };
+            first.range == RangeId::META && !main.is_some_and(is_held)
+        });
         for range in data_ranges(layout).chain(meta) {
             let transfers_max = if range.range == RangeId::META { 1 } else { TRANSFERS_MAX };
             if self.tally.transfers >= transfers_max
@@ -95,7 +102,10 @@ impl<'a> Round<'a> {
         let voters = || range.voters.iter().map(|node| self.tally.node(*node).view);
         let slow_voters = voters().filter(|node| node.health == Health::Slow).count();
         let has_larger = voters().any(|node| node.health == Health::Live && node.is_larger(leader));
-        is_hottest && (2 * slow_voters > range.voters.len() || leader.is_saturated() && !has_larger)
+
+        // A new leader of meta does not know yet which range is the hottest.
+        is_hottest && 2 * slow_voters > range.voters.len()
+            || (is_hottest || range.demand.is_unmeasured) && leader.is_saturated() && !has_larger
     }
 
     /// Brings leaders to their dominant gateways, and the main range to the oracle, as far as those have room.
@@ -157,8 +167,15 @@ impl<'a> Round<'a> {
         let writes: u64 = data_ranges(layout).map(|range| range.demand.write_load).sum();
         let has_writes = writes <= MAIN_LOAD_MIN || 5 * main.demand.write_load >= 2 * writes;
         let is_due = is_known && is_in_reach && has_writes && main.load > least.max(MAIN_LOAD_MIN);
-        (is_due && self.tally.is_up(oracle) && self.may_lead(main, self.tally.node(oracle)))
-            .then_some((main, oracle))
+        // The oracle would leave the next node too, once the range has made that slow.
+        let is_chased = self.tally.node(main.leader).view.health == Health::Slow
+            && main.leader != oracle
+            && self.slows_its_leader(main, main.load + rest);
+        (is_due
+            && !is_chased
+            && self.tally.is_up(oracle)
+            && self.may_lead(main, self.tally.node(oracle)))
+        .then_some((main, oracle))
     }
 
     /// Brings the system tables to the busiest leader, whose transactions take values of sequences there.
@@ -180,9 +197,15 @@ impl<'a> Round<'a> {
     /// Brings leaders to the zones that their databases prefer.
     pub(super) fn follow_zones(&mut self, layout: &Layout, pinned: &Pinned) {
         for range in data_ranges(layout).filter(|range| range.leader_zone.is_some()) {
+            // A leader that load has made slow is relieved only by a node with more room.
+            let leader = self.tally.node(range.leader);
+            let is_overloaded = leader.view.is_delayed_by_load
+                && range.leader_zone.as_ref() == Some(&leader.view.zone)
+                && self.is_in_leading_region(range, leader);
             if pinned.contains_key(&range.range)
                 || !self.is_sound(range)
-                || self.may_lead(range, self.tally.node(range.leader))
+                || is_overloaded
+                || self.may_lead(range, leader)
             {
                 continue;
             }

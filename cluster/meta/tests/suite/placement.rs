@@ -290,6 +290,7 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                     ["quiet"] => range.is_quiet = true,
                     ["automatic"] => range.may_merge = true,
                     ["caller", node] => range.demand.caller = Some(NodeId(number(node))),
+                    ["unmeasured"] => range.demand.is_unmeasured = true,
                     ["shared"] => range.demand.is_shared = true,
                     ["zone", zone] => range.leader_zone = Some((*zone).into()),
                     ["variance", variance] => range.demand.variance = number(variance),

@@ -9,8 +9,8 @@ use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvResult, NodeDescriptor, NodeId, RemovedNode, Transport, Version};
 use meta::{Roster, Standing};
-use node::Host;
 use node::control::{ControlRequest, ControlResponse};
+use node::{Host, ProcessorUse};
 use shard::raft::Outbox;
 use sql::monitor::{ProcessReport, Sample};
 use std::sync::Arc;
@@ -109,6 +109,10 @@ impl Host for SimHost {
 
     fn samples(&self) -> Vec<Sample> {
         Vec::new()
+    }
+
+    fn processor_use(&self) -> ProcessorUse {
+        ProcessorUse { time: Duration::ZERO, millicores: 1000 }
     }
 
     fn run_sql(&self, _: Arc<sql::Engine>, _: String) -> BoxFuture<'static, Result<(), String>> {
