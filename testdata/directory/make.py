@@ -95,6 +95,14 @@ def stopped_node(cluster: Cluster, script: str) -> None:
     cluster.kill(1, how=signal.SIGTERM)
 
 
+def regional_cluster(cluster: Cluster) -> None:
+    """All nodes lie in the region of a tablespace."""
+    os.environ["SHARDDB_REGION"] = "west"
+    cluster.start(1, 2, 3)
+    cluster.wait_until("SELECT count(*) = 3 FROM sharddb.nodes WHERE region = 'west'")
+    cluster.run((HERE / "format-10-region.sql").read_text())
+
+
 def compact(cluster: Cluster) -> None:
     """Only a compaction writes the last level. The rows of a dropped table cause one."""
     cluster.run("CREATE TABLE junk AS SELECT md5(g::text) FROM generate_series(1, 200000) g")
@@ -182,7 +190,7 @@ def resume_work(cluster: Cluster) -> None:
     assert cluster.run("SELECT state FROM sharddb.jobs WHERE kind = 'restore'") == "running\n"
 
 
-def killed_cluster(cluster, moves=False, works=False, builds_index=False):
+def killed_cluster(cluster, moves=False, works=False, builds_index=False, buffers=False):
     cluster.start(1, 2, 3)
     last = cluster.run((HERE / "cluster.sql").read_text()).split()[-1]
     cluster.lead_all_on_node_1()
@@ -199,6 +207,11 @@ def killed_cluster(cluster, moves=False, works=False, builds_index=False):
     cluster.lead_all_on_node_1()
     if works:
         begin_work(cluster, builds_index)
+
+    # After many small batches of intents, a store puts them into a journal. A follower applies many commits in one batch.
+    if buffers:
+        cluster.run("".join(transfer(i, 300 - i) + "COMMIT;" + transfer(300 - i, i) + "COMMIT;" for i in range(1, 20)) * 60)
+        time.sleep(3)
 
     # Proxies die in the middle of commits, and leave intents. Only the last transaction has committed.
     for n, moment in [(5, "staging-only"), (6, "intents-only"), (7, "before-decision")]:
@@ -249,6 +262,16 @@ FIXTURES = {
     "format-9-standby": (lambda cluster: standby(cluster, "format-8.sql", "format-9.sql"), 1, [1], "format-8 format-9"),
     "format-9-constraints": (lambda cluster: stopped_node(cluster, "format-9-constraints.sql"), 1, [1], "format-9-constraints"),
     "format-9-cluster": (killed_cluster, 3, [1, 2, 3], "cluster"),
+    "format-10": (
+        lambda cluster: featured_node(cluster, "format-7.sql", "format-8.sql", "format-9.sql", "format-10.sql"),
+        1,
+        [1],
+        "format-6 format-7 format-8 format-9 format-10",
+    ),
+    "format-10-region": (regional_cluster, 3, [1, 2, 3], "format-10-region"),
+    "format-10-standby": (lambda cluster: standby(cluster, "format-8.sql", "format-9.sql"), 1, [1], "format-8 format-9"),
+    "format-10-cluster": (lambda cluster: killed_cluster(cluster, works=True, builds_index=True), 3, [1, 2, 3], "cluster unfinished"),
+    "format-10-journal": (lambda cluster: killed_cluster(cluster, buffers=True), 3, [1, 2, 3], "cluster"),
 }
 
 
@@ -275,7 +298,10 @@ def main(name, binary):
             cluster.start(*kept)
             for line in "".join((HERE / f"{part}.queries").read_text() for part in queries.split()).splitlines():
                 database, query = line.split(": ", 1)
-                answers.write(f"> {line}\n" + cluster.run(f"COPY ({query}) TO STDOUT", database=database))
+                # Since format 10, readers wait for the prepared transaction that has altered this table.
+                is_locked_out = "FROM bookings" in query and int(name.split("-")[1]) >= 10
+                rows = "" if is_locked_out else cluster.run(f"COPY ({query}) TO STDOUT", database=database)
+                answers.write(f"> {line}\n{rows}")
 
 
 if __name__ == "__main__":

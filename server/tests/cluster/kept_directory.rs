@@ -1,4 +1,4 @@
-//! Data directories of formats 2 and 6 to 9 open in place. `testdata/directory/README.md` tells how they were made.
+//! Data directories of formats 2 and 6 to 10 open in place. `testdata/directory/README.md` tells how they were made.
 
 mod damaged;
 mod definitions;

@@ -107,9 +107,34 @@ async fn a_killed_cluster_of_format_9_opens_and_goes_on() {
     go_on().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_cluster_of_format_10_finishes_its_work() {
+    let _nodes = open("format-10-cluster").await;
+    finish_work(&["backup", "index", "restore"]).await;
+    go_on().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slot_reads_the_changes_that_are_kept_in_a_region() {
+    let _nodes = Nodes::start("format-10-region");
+    client(3).await;
+    expect_answers("format-10-region", &format!("{HOST}.3:9434")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_cluster_replays_its_journal_of_intents() {
+    let folder = unpack("format-10-journal");
+    let engine = Engine::open(&folder.path().join("n2"), &EngineOptions::default()).expect("opens");
+    // The tag is that of `storage::intent_buffer::journal`.
+    assert!(engine.iter(Keyspace::Local, &[0x17], &[0x18]).seek_to_first().expect("reads"));
+
+    let _nodes = open("format-10-journal").await;
+    go_on().await;
+}
+
 #[test]
 fn the_fixtures_have_intents_and_unapplied_entries() {
-    for name in ["format-6-cluster", "format-7-cluster", "format-8-cluster"] {
+    for name in ["format-6-cluster", "format-7-cluster", "format-8-cluster", "format-10-cluster"] {
         let folder = unpack(name);
         let engine = Engine::open(&folder.path().join("n2"), &EngineOptions::default());
         let engine = engine.expect("opens");
@@ -141,7 +166,8 @@ async fn open(fixture: &str) -> Nodes {
     let nodes = Nodes::start(fixture);
     assert_eq!(value(&client(3).await, "SELECT count(*) FROM sharddb.ranges").await, "5");
     let format = std::fs::read_to_string(nodes.folder.path().join("n3/FORMAT")).expect("a marker");
-    assert!(format.ends_with(&format!("format {}\n", Version::FLOOR)), "{format}");
+    let written: u8 = fixture.split('-').nth(1).and_then(|own| own.parse().ok()).expect("a format");
+    assert!(format.ends_with(&format!("format {}\n", Version::FLOOR.0.max(written))), "{format}");
     expect_answers(fixture, &format!("{HOST}.3:9434")).await;
     nodes
 }

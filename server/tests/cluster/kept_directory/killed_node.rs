@@ -24,6 +24,11 @@ async fn a_directory_of_format_9_opens() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_directory_of_format_10_opens() {
+    open_and_upgrade("format-10").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn its_constraints_keep_their_indexes_order_and_operators() {
     let name = "format-9-constraints";
     let cluster = start(name).await;
@@ -70,7 +75,7 @@ async fn open_and_upgrade(name: &str) {
         "UPDATE accounts SET balance = balance + 1, name = name || '!'",
         "UPDATE documents SET body = 'old ' || body, embedding = '[0,0,0]' WHERE id < 20",
         "REFRESH MATERIALIZED VIEW CONCURRENTLY totals",
-        "SELECT sharddb.cancel_job(job_id) FROM sharddb.jobs WHERE state = 'paused'",
+        "SELECT sharddb.cancel_job(job_id) FROM sharddb.jobs WHERE kind = 'backup' AND state = 'paused'",
     ] {
         client.batch_execute(sql).await.expect(sql);
     }

@@ -14,6 +14,11 @@ async fn a_standby_of_format_9_opens_and_is_promoted() {
     open_and_promote("format-9-standby").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_of_format_10_opens_and_is_promoted() {
+    open_and_promote("format-10-standby").await;
+}
+
 async fn open_and_promote(fixture: &str) {
     let (folder, mut cluster) = (unpack(fixture), Cluster::plan(&[None]));
     std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
@@ -37,6 +42,11 @@ async fn a_backup_with_merged_layers_and_large_values_is_restored() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_with_a_timeline_and_stored_extensions_is_restored() {
     restore("format-9-standby").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_of_format_10_is_restored() {
+    restore("format-10-standby").await;
 }
 
 async fn restore(fixture: &str) {
