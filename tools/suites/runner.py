@@ -36,6 +36,9 @@ class Runner:
         others = iter([unit for unit in units if not unit.starts_servers and not unit.is_build])
         share = len(ports) // jobs
         lanes = [(with_servers, ports[job * share : (job + 1) * share]) for job in range(jobs)] + [(others, ports)]
+        if jobs > 1 and all(unit.program == "seeds" for unit in units):
+            # The last seed of a unit runs on one core, so the next unit has to begin meanwhile.
+            lanes.append((others, ports))
         self.run_lanes(lanes)
 
         # A compiler would starve the servers, so the builds follow them.
