@@ -102,7 +102,7 @@ pub trait ReplicaObserver: Send + Sync {
     /// This replica has become the leader and has applied all entries of earlier terms. No earlier
     /// leader can have a lease any more. Requests may arrive after this call.
     fn on_lead(&self, term: u64);
-    /// This replica no longer leads. Waiting requests must be sent to the new leader.
+    /// This replica no longer leads, maybe before `on_lead` was called. Waiting requests must be sent to the new leader.
     fn on_follow(&self, leader: Option<ReplicaDescriptor>);
     /// A command has been applied (on leaders and followers).
     fn on_apply(&self, command: &Command);

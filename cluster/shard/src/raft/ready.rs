@@ -35,6 +35,7 @@ impl RaftLoop {
         while let Some(range) = self.groups.pop_dirty() {
             let Some(slot) = self.groups.get_mut(range) else { continue };
             slot.sync_applied();
+            let led = slot.shared.lead_term();
             // Publish role and lease before any message leaves on which another replica may act.
             let lease_messages = slot.poll_read_leases(now);
             slot.publish();
@@ -51,7 +52,7 @@ impl RaftLoop {
             }
 
             self.send_all(range, lease_messages);
-            self.observe_role(range);
+            self.observe_role(range, led);
             // Writes wait for the end of a transfer, so it cannot wait for a tick.
             self.watch_transfer(range);
             self.request_snapshots(range);

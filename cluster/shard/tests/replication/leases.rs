@@ -3,6 +3,7 @@
 use crate::cluster::{Cluster, key};
 use base::{NodeId, RangeId};
 use futures::FutureExt;
+use std::time::Duration;
 
 const R1: RangeId = RangeId(1);
 
@@ -37,4 +38,22 @@ fn a_new_leader_neither_begins_nor_reads_before_the_old_lease_ends() {
     cluster.heal();
     cluster.write_acked(key(1, 1), b"value");
     cluster.check_ledger();
+}
+
+/// Requests wait for a replica from its election on. Without the event they would wait until they time out.
+#[test]
+fn a_leader_that_never_begins_its_term_reports_its_end() {
+    let mut cluster = Cluster::start(3, &[1, 2, 3], 1, 62);
+    cluster.write_acked(key(1, 0), b"value");
+    let old = cluster.leader(R1).unwrap();
+    cluster.crash(old);
+    cluster.until("another node is elected", |c| c.raft_leader(R1).is_some());
+
+    let next = cluster.raft_leader(R1).unwrap();
+    cluster.isolate(next, true);
+    let events = cluster.nodes[&next].host.events.clone();
+    events.lock().clear();
+    cluster.until("it steps down", |c| c.raft_leader(R1).is_none());
+    cluster.run(Duration::from_millis(100));
+    assert_eq!(*events.lock(), [(R1, "follow".to_string())]);
 }

@@ -10,13 +10,14 @@ use crate::raft::stats::StatsBoard;
 use base::{MonoTime, RangeId};
 
 impl RaftLoop {
-    /// Stops the evaluation of requests if leadership is lost.
-    pub(crate) fn observe_role(&mut self, range: RangeId) {
+    /// Stops the evaluation of requests if leadership is lost. `led` is the term in which the replica was last
+    /// published as the leader, or 0.
+    pub(crate) fn observe_role(&mut self, range: RangeId, led: u64) {
         let Some(slot) = self.groups.get_mut(range) else { return };
         let leads = if slot.group.is_leader() { slot.group.term() } else { 0 };
 
-        // The applier still takes this replica for the leader of an old term.
-        if slot.announced != 0 && slot.announced != leads {
+        // Requests wait for an elected replica before its term is announced, so they must also hear if it never is.
+        if led != 0 && led != leads {
             slot.announced = 0;
             self.views.is_stale = true;
             let leader = slot.shared.leader();
