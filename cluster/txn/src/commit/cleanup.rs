@@ -162,7 +162,9 @@ async fn finish_in_batches(
 
     let (route, mut rest) = (core.router.lookup(&anchor.anchor).await.ok()?, keys.to_vec());
     if matches!(verdict, Verdict::Commit(_)) {
-        let decision = batches::send(core, route.clone(), end(commit(core, record, ts, keys)));
+        // The decision resolves only keys that it names, so no span may stand for them. The STAGING record had room for all.
+        let action = EndTxnAction::Commit { ts, keys: keys.to_vec(), spans: Vec::new() };
+        let decision = batches::send(core, route.clone(), end(action));
         decision.await.ok().filter(|recorded| *recorded == status)?;
         rest.retain(|key| !route.descriptor.contains(key));
     }

@@ -37,23 +37,27 @@ pub(crate) fn run_all(folder: &std::path::Path) {
     });
 }
 
+fn client(cluster: &FakeCluster, runner: &Runner, limits: TxnConfig) -> TxnClient {
+    TxnClient::new(TxnEnv {
+        transport: Arc::new(cluster.clone()),
+        clock: Arc::new(runner.clock.clone()),
+        pushdown: Arc::new(CountRows),
+        config: TxnConfig {
+            // The scripts show each timestamp. The simulator covers leader draws.
+            commit_id_block: 0,
+            command_bytes_max: 200,
+            record_bytes_max: 40,
+            outage: Duration::from_millis(500),
+            ..limits
+        },
+    })
+}
+
 impl Interpreter {
     fn new() -> Interpreter {
         let runner = Runner::new(TestClock::default());
         let cluster = FakeCluster::new(3, runner.clock.clone());
-        let client = TxnClient::new(TxnEnv {
-            transport: Arc::new(cluster.clone()),
-            clock: Arc::new(runner.clock.clone()),
-            pushdown: Arc::new(CountRows),
-            config: TxnConfig {
-                // The scripts show each timestamp. The simulator covers leader draws.
-                commit_id_block: 0,
-                command_bytes_max: 200,
-                record_bytes_max: 40,
-                outage: Duration::from_millis(500),
-                ..TxnConfig::default()
-            },
-        });
+        let client = client(&cluster, &runner, TxnConfig::default());
         let (txns, savepoints) = (BTreeMap::new(), BTreeMap::new());
         let looked_at = runner.clock.now();
         Interpreter { cluster, runner, client, txns, savepoints, looked_at }
@@ -64,6 +68,11 @@ impl Interpreter {
         match *name {
             "split" => self.cluster.state.lock().split(&key(args[0])),
             "merge" => self.cluster.state.lock().merge(&key(args[0]), &key(args[1])),
+            "intents-max" => {
+                let command_intents_max = args[0].parse().expect("a number");
+                let limits = TxnConfig { command_intents_max, ..TxnConfig::default() };
+                self.client = client(&self.cluster, &self.runner, limits);
+            }
             "lead" => {
                 let node = base::NodeId(args[1].parse().expect("a node"));
                 self.cluster.state.lock().range_of(&key(args[0])).leader = node;
