@@ -125,7 +125,7 @@ async fn a_database_keeps_the_case_mapping_and_the_stems_that_its_rows_rest_on()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_database_with_the_locale_c_maps_only_ascii_letters() {
-    let cluster = Cluster::start(1).await;
+    let cluster = Cluster::start(3).await;
     let client = cluster.client(0).await;
     let connect = async |name: &str| {
         let url = format!("{}{name}", cluster.url(0).trim_end_matches("postgres"));
@@ -170,6 +170,21 @@ async fn a_database_with_the_locale_c_maps_only_ascii_letters() {
         (r"regexp_matches('Émile', '\w+')", "{mile}"),
         (r"count(*) FROM regexp_split_to_table('aéb', '\W')", "2"),
         (r"texticlike('É', 'é') OR texticregexeq('É', 'é') OR textregexeq('é', '\w')", "f"),
+        (
+            r#"count(*) FROM texts WHERE to_jsonb(body) @? '$ ? (@ like_regex "über" flag "i")'"#,
+            "1",
+        ),
+        (r#"jsonb_path_query('["é", "e"]', '$[*] ? (@ like_regex "\\w")')"#, r#""e""#),
+        (
+            r#"jsonb_path_match('"É"', p) FROM (VALUES ('$ like_regex "é" flag "i"'::jsonpath), (NULL)) v (p) LIMIT 1"#,
+            "f",
+        ),
+        (r#"JSON_EXISTS('"É"'::jsonb, '$ ? (@ like_regex "é" flag "i")')"#, "f"),
+        (
+            r#"count(*) FROM JSON_TABLE('["é", "e"]'::jsonb, '$[*] ? (@ like_regex "\\w")' COLUMNS (n FOR ORDINALITY))"#,
+            "1",
+        ),
+        (r#"jsonb_path_match('"É"', '$ like_regex "É" flag "i"')"#, "t"),
     ] {
         assert_eq!(value(&c, &format!("SELECT {query}")).await, expected, "{query}");
     }

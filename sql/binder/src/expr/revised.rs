@@ -36,14 +36,29 @@ impl Binder<'_> {
                 self.revised("date_part.newer")
             }
             // The operator stays, for the sake of GIN indexes.
-            (_, oid::JSONPATH)
-                if takes_path() && may_be(second, |path| path.contains(".datetime()")) =>
-            {
-                *second =
-                    function_call(self.revised("jsonpath.newer")?, vec![second.clone()], second.ty);
+            (_, oid::JSONPATH) if takes_path() => {
+                if may_be(second, |path| path.contains(".datetime()"))
+                    && let Some(newer) = self.revised("jsonpath.newer")
+                {
+                    *second = function_call(newer, vec![second.clone()], second.ty);
+                }
+                *second = self.path_with_locale(second);
                 None
             }
             _ => None,
+        }
+    }
+
+    /// The `like_regex` of a `jsonpath` follows the database's LC_CTYPE.
+    pub(crate) fn path_with_locale(&self, path: &Expr) -> Expr {
+        let is_ascii = !self.is_recording()
+            && self.context.catalog.has_ascii_letters()
+            && may_be(path, |path| path.contains("like_regex"));
+        match is_ascii {
+            true => {
+                function_call(functions::lookup("jsonpath.ascii")[0], vec![path.clone()], path.ty)
+            }
+            false => path.clone(),
         }
     }
 

@@ -63,12 +63,12 @@ impl PathQuery {
     }
 
     /// Its arguments in a call of [`sql_json::QUERY`] or [`sql_json::TABLE`].
-    pub(super) fn args(&self, column: Option<&str>) -> [Expr; 6] {
+    pub(super) fn args(&self, binder: &Binder<'_>, column: Option<&str>) -> [Expr; 6] {
         let [on_empty, on_error] =
             if self.options.is_deferred { no_defaults() } else { self.defaults.clone() };
         let column = column.map_or(Expr::null(SqlType::TEXT), text_constant);
         [
-            self.path.clone(),
+            binder.path_with_locale(&self.path),
             int8(self.options.encode()),
             column,
             Expr::null(self.returning),
@@ -131,7 +131,7 @@ impl Binder<'_> {
     fn json_query_value(&mut self, whole: Query) -> SqlResult<Expr> {
         let Query { document, passing, query } = &whole;
         let mut args = vec![self.json_document(document, SqlType::JSONB)?];
-        args.extend(query.args(None));
+        args.extend(query.args(self, None));
         args.extend(self.json_variables(passing)?);
 
         let value = if query.options.is_deferred {

@@ -38,20 +38,26 @@ pub(crate) struct RowPath {
 
 impl RowPath {
     /// Appends its arguments in a call of [`sql_json::TABLE`], and its columns.
-    fn flatten<'p>(&'p self, args: &mut Vec<Expr>, columns: &mut Vec<&'p Column>) {
+    fn flatten<'p>(
+        &'p self,
+        binder: &Binder<'_>,
+        args: &mut Vec<Expr>,
+        columns: &mut Vec<&'p Column>,
+    ) {
         args.extend([
-            self.path.clone(),
+            binder.path_with_locale(&self.path),
             int4(self.columns.len() as i32),
             int4(self.nested.len() as i32),
         ]);
         for (name, query) in &self.columns {
             match query {
-                Some(query) => args.extend(query.args(Some(name))),
+                Some(query) => args.extend(query.args(binder, Some(name))),
                 None => args.push(Expr::null(SqlType::INT4)),
             }
         }
+
         columns.extend(&self.columns);
-        self.nested.iter().for_each(|nested| nested.flatten(args, columns));
+        self.nested.iter().for_each(|nested| nested.flatten(binder, args, columns));
     }
 }
 
@@ -75,7 +81,7 @@ impl Binder<'_> {
             Expr::bool(table.error_on_error),
         ];
         let mut columns = Vec::new();
-        table.root.flatten(&mut args, &mut columns);
+        table.root.flatten(self, &mut args, &mut columns);
         args.extend(self.json_variables(&table.passing)?);
 
         let alias = written.alias.as_ref();

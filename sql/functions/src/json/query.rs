@@ -153,6 +153,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("jsonpath.newer", &[INTERNAL], JSONPATH, |args, _| {
         Ok(Datum::Text(with_newer_forms(text_of(&args[0])?).into()))
     }),
+    Function::new("jsonpath.ascii", &[INTERNAL], JSONPATH, |args, _| {
+        Ok(Datum::Text([types::jsonpath::ASCII_MARK, text_of(&args[0])?].concat().into()))
+    }),
 ];
 
 pub(super) const OPERATORS: &[Operator] = &[

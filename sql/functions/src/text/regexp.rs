@@ -12,7 +12,7 @@ use types::oid::*;
 use types::{Datum, SqlError, SqlResult};
 
 /// `like_regex` of a jsonpath, with the flags of XQuery.
-pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str) -> SqlResult<bool> {
+pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str, is_c: bool) -> SqlResult<bool> {
     if let Some(unknown) = flags.chars().find(|flag| !"ismq".contains(*flag)) {
         return Err(SqlError::not_supported(format!("XQuery flag \"{unknown}\" of like_regex")));
     }
@@ -24,6 +24,7 @@ pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str) -> SqlResult<bo
         newline_stops: !has('s') && !has('q'),
         line_anchors: has('m') && !has('q'),
         literal: has('q'),
+        is_c,
         ..Flags::default()
     };
     has_match(pattern, flags, text)

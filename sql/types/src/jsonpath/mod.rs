@@ -19,8 +19,13 @@ use std::sync::Arc;
 pub struct JsonPath {
     /// `strict`: what does not fit the document is an error.
     pub is_strict: bool,
+    /// `like_regex` follows the locale `C`. See [`ASCII_MARK`].
+    pub knows_only_ascii: bool,
     pub root: Path,
 }
+
+/// Shards do not know the database's locale, so a call gets its path with this in front. The text of a value has no comments.
+pub const ASCII_MARK: &str = "/*C*/";
 
 /// What gives a sequence of values.
 #[derive(Clone, Debug)]

@@ -49,7 +49,9 @@ pub(super) fn parse(input: &str) -> SqlResult<JsonPath> {
     };
 
     match parser.peek() {
-        Token::End => Ok(JsonPath { is_strict, root }),
+        Token::End => {
+            Ok(JsonPath { is_strict, knows_only_ascii: input.starts_with(super::ASCII_MARK), root })
+        }
         _ => Err(parser.unexpected()),
     }
 }

@@ -1,6 +1,7 @@
 //! Conditions of filters, with three outcomes.
 
 use super::{Item, Place, Search, can_be_silent, moment, with_room};
+use crate::text::like_regex;
 use std::cmp::Ordering;
 use types::SqlResult;
 use types::jsonb::{self, Node};
@@ -42,7 +43,8 @@ impl<'a> Search<'a> {
                 self.any_pair(value, None, place, stack, |value, _| {
                     // Whether a value that is no text matches is unknown.
                     let text = value.node().and_then(Node::as_str);
-                    text.map(|text| crate::text::like_regex(text, pattern, flags)).transpose()
+                    text.map(|text| like_regex(text, pattern, flags, self.knows_only_ascii))
+                        .transpose()
                 })?
             }
         })

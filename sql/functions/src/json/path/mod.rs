@@ -57,6 +57,7 @@ pub(super) fn find<'a>(
         moments,
         session,
         is_strict: path.is_strict,
+        knows_only_ascii: path.knows_only_ascii,
         // `.keyvalue()` shows numbers of objects. Those that the path makes begin here.
         objects_made: Cell::new(FIRST_MADE),
         steps: Steps::default(),
@@ -83,6 +84,7 @@ struct Search<'a> {
     moments: Option<&'a Moments>,
     session: Option<&'a Settings>,
     is_strict: bool,
+    knows_only_ascii: bool,
     objects_made: Cell<i64>,
     /// A filter may read the whole document again for each value.
     steps: Steps,
