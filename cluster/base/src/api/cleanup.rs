@@ -22,7 +22,7 @@ impl CleanupRequest {
 /// What one transaction has to do in the range.
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum CleanupStep {
-    /// Changes the record. A commit also resolves all intents in the range.
+    /// Changes the record. A commit also resolves the intents under those of its keys that lie in the range.
     EndTxn(EndTxnRequest),
     /// Resolves the intents under some keys. It names no spans.
     Resolve(ResolveRequest),
