@@ -174,6 +174,8 @@ pub enum Bug {
     LostPartEnds,
     /// A concurrent index build that is taken over does not wait for older writers again.
     ResumedBuildSkipsDrain,
+    /// A concurrent index build that has lost its fence repeats a batch for ever.
+    BackfillOutlivesFence,
     /// A plan on a standby reads at a snapshot whose DDL it does not know.
     ReplayedDdlMissed,
     /// A promoted standby draws timestamps that its primary has passed.

@@ -32,7 +32,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use txn::{Isolation, Txn, TxnScan, TxnScanPage};
-use types::SqlResult;
+use types::{SqlResult, sqlstate};
 
 /// A very low `sharddb.transaction_spill_bytes` makes blocks smaller, down to this.
 const BLOCK_BYTES_MIN: usize = 512;
@@ -240,7 +240,9 @@ impl Ddl<'_> {
                     rest = &rest[batch.len()..];
                     size.grow();
                 }
-                Err(error) => size.shrink(error, self.shared).await?,
+                // The changes since the build's snapshot are gone, so only another run can go on.
+                Err(error) if error.code == sqlstate::SNAPSHOT_TOO_OLD => return Err(error),
+                Err(error) => size.shrink(error, self).await?,
             }
         }
         Ok(())

@@ -3,8 +3,8 @@
 //! A transaction of many rows gives up when it meets a lock. Only one of a single row waits, and it holds nothing meanwhile.
 
 use crate::Ddl;
+use base::zoo::Bug;
 use sql::state::errors;
-use sql::state::session_state::SessionState;
 use sql::transaction::begin;
 use std::time::Duration;
 use txn::{Isolation, Txn};
@@ -41,10 +41,15 @@ impl BatchSize {
 
     /// Fails unless the batch should be tried again. A single row waits for locks as the session would, so its timeout
     /// and its deadlock count.
-    pub(super) async fn shrink(&mut self, error: SqlError, shared: &SessionState) -> SqlResult<()> {
+    pub(super) async fn shrink(&mut self, error: SqlError, ddl: &Ddl<'_>) -> SqlResult<()> {
+        // The loss of the fence looks like a conflict, but every further batch would meet it.
+        if !Bug::BackfillOutlivesFence.is_planted() {
+            ddl.fence_epoch()?;
+        }
+
         let is_locked = error.code == sqlstate::LOCK_NOT_AVAILABLE || errors::is_deadlock(&error);
         match (self.rows, errors::is_retryable(&error)) {
-            (1, true) => shared.engine.clock().sleep(ROW_AGAIN).await,
+            (1, true) => ddl.shared.engine.clock().sleep(ROW_AGAIN).await,
             (2.., is_retryable) if is_retryable || is_locked => self.rows = self.rows.div_ceil(4),
             _ => return Err(error),
         }

@@ -57,14 +57,13 @@ impl Ddl<'_> {
         let (mut next, mut size) = (Some(Span::new(start, end)), BatchSize::new(self));
 
         while let Some(span) = next.clone() {
-            self.fence_epoch()?;
             self.checkpoint().await?;
             match self.fill_batch(table, columns, span, size.rows).await {
                 Ok(rest) => {
                     next = rest;
                     size.grow();
                 }
-                Err(error) => size.shrink(error, self.shared).await?,
+                Err(error) => size.shrink(error, self).await?,
             }
         }
         Ok(())

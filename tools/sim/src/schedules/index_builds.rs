@@ -198,6 +198,24 @@ async fn resume_backfill(script: Script, create: &str) -> Verdict {
     check(&mut session).await
 }
 
+/// The node pauses between batches, and DDL on the table revokes its lease meanwhile. The job's next run ends the build.
+pub(super) async fn builder_loses_its_lease_beside_writers(script: Script) -> Verdict {
+    let mut session = table(&script, 2_000, 32).await;
+    let mut building = start(&script, CONCURRENTLY).await;
+    until_job(&script, &mut session, "progress BETWEEN 0.01 AND 0.5", 1).await;
+    session.run("UPDATE t SET v = md5(v) WHERE id % 2 = 0").await.expect("a writer");
+    script.sleep(20).await;
+
+    script.cluster.pause(NodeId(PROXY));
+    session.run("ALTER TABLE t ADD w int").await.expect("a column");
+    script.cluster.resume(NodeId(PROXY));
+    script.sleep(20_000).await;
+
+    let outcome = building.try_recv();
+    require(matches!(outcome, Ok(Some(Ok(())))), format!("the build gives {outcome:?}"))?;
+    check(&mut session).await
+}
+
 /// Rows change after the build has sorted their entries, and before it writes those.
 pub(super) async fn writers_behind_the_snapshot(script: Script) -> Verdict {
     change_sorted_rows(script, CONCURRENTLY).await

@@ -165,6 +165,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::builder_dies_while_it_waits => Some(Bug::ResumedBuildSkipsDrain),
         index_builds::builder_dies_in_the_backfill => None,
         index_builds::builder_dies_in_the_backfill_of_an_expression => None,
+        index_builds::builder_loses_its_lease_beside_writers => Some(Bug::BackfillOutlivesFence),
         index_builds::passing_duplicate => Some(Bug::UniqueBackfillNotCompared),
         index_builds::passing_duplicate_of_an_expression => Some(Bug::UniqueBackfillNotCompared),
         index_builds::lasting_duplicate => Some(Bug::UniqueBackfillNotCompared),
