@@ -3,6 +3,7 @@
 use crate::clients::Clients;
 use crate::model::Fate;
 use crate::nemesis::{absorb, descriptor_at, random_key, transfer};
+use crate::theme::Theme;
 use base::layout::INDEX_PREFIX_LEN;
 use base::{Key, RangeDescriptor, Span, SpanSet};
 use futures::future::join;
@@ -19,8 +20,10 @@ pub(crate) async fn run(clients: Clients, end: u64) {
             pause().await;
         }
     };
+    // Only placement keeps transfers within a tablespace, so a random one would take the next pinned rows abroad.
+    let may_transfer = !clients.cluster.themes().has(Theme::Regions);
     let transfers = async {
-        while world.now() < end {
+        while may_transfer && world.now() < end {
             transfer_gap(&clients).await;
             pause().await;
         }
