@@ -7,10 +7,9 @@ use std::ops::Range;
 
 const USUAL: Range<u64> = 1..7;
 
-/// The same number of seeds, skipping the scenarios without SQL.
+/// Skips the scenarios without SQL. It takes no later seeds instead, since the next unit of a long run has those.
 fn sql_seeds(usual: Range<u64>) -> impl Iterator<Item = u64> + Send {
-    let seeds = testkit::seeds(usual);
-    (seeds.start..).filter(|seed| Scenario::of(*seed).has_sql()).take(seeds.count())
+    testkit::seeds(usual).filter(|seed| Scenario::of(*seed).has_sql())
 }
 
 #[test]
@@ -27,7 +26,7 @@ fn seeds_with_no_fault() {
 fn seeds_with_lone_crashes() {
     const BESIDE: [sim::Theme; 4] = [Plain, HotRows, ForeignKeys, Delegation];
     let themes = |seed: u64| Themes::of(&[LoneCrashes, BESIDE[seed as usize / 5 % BESIDE.len()]]);
-    run_seeds(themes, sql_seeds(1..7), &[]);
+    run_seeds(themes, sql_seeds(2..10), &[]);
 }
 
 #[test]
@@ -59,7 +58,7 @@ fn seeds_with_placement() {
 #[test]
 fn seeds_with_regions() {
     let expected = ["lost region done", "pinned row done", "pinned storage done", "register done"];
-    run_seeds(|_| Regions.into(), sql_seeds(1..5), &expected);
+    run_seeds(|_| Regions.into(), sql_seeds(2..8), &expected);
 }
 
 #[test]
@@ -104,7 +103,7 @@ fn seeds_with_prepared_transactions() {
 #[test]
 fn seeds_with_delegation() {
     let expected = ["payment done", "delegation done", "delegation unknown"];
-    run_seeds(|_| Delegation.into(), sql_seeds(1..7), &expected);
+    run_seeds(|_| Delegation.into(), sql_seeds(2..10), &expected);
 }
 
 #[test]
@@ -116,7 +115,7 @@ fn seeds_with_joins() {
         "rows sent by tasks done",
         "task retry done",
     ];
-    run_seeds(|_| Joins.into(), sql_seeds(1..3), &expected);
+    run_seeds(|_| Joins.into(), sql_seeds(2..4), &expected);
 }
 
 #[test]
@@ -125,7 +124,7 @@ fn seeds_with_large_values() {
         let beside = [Plain, Spills, Faultless, Placement, Ddl];
         Themes::of(&[LargeValues, beside[seed as usize % beside.len()]])
     };
-    run_seeds(themes, sql_seeds(1..6), &["document done"]);
+    run_seeds(themes, sql_seeds(2..9), &["document done"]);
 }
 
 #[test]
@@ -137,7 +136,7 @@ fn seeds_with_garbage_collection() {
 
 #[test]
 fn seeds_with_temporary_tables() {
-    run_seeds(|_| TemporaryTables.into(), sql_seeds(1..4), &["temporary row done"]);
+    run_seeds(|_| TemporaryTables.into(), sql_seeds(2..5), &["temporary row done"]);
 }
 
 #[test]
@@ -159,14 +158,14 @@ fn seeds_with_cached_tables() {
         "product change done",
         "sale done",
     ];
-    run_seeds(|_| CachedTables.into(), sql_seeds(1..7), &expected);
+    run_seeds(|_| CachedTables.into(), sql_seeds(2..10), &expected);
 }
 
 #[test]
 fn seeds_with_colocation() {
     let expected = ["colocated by key done", "aligned done", "entry done", "restore done"];
     // With its many ranges and copies, a seed costs as much as four others.
-    run_seeds(|_| Colocation.into(), sql_seeds(1..10).step_by(4), &expected);
+    run_seeds(|_| Colocation.into(), sql_seeds(2..15).step_by(4), &expected);
 }
 
 #[test]
