@@ -3,6 +3,8 @@
 use crate::clients::Clients;
 use crate::model::Fate;
 use crate::nemesis::{descriptor_at, random_key};
+use crate::regions::ABROAD;
+use crate::theme::Theme;
 use base::api::RangeOp;
 use base::api::admin::ChangeReplicasRequest;
 use base::{NodeId, RangeDescriptor};
@@ -37,6 +39,10 @@ fn next_change(
 ) -> Option<(&'static str, ChangeReplicasRequest)> {
     let (world, mut free) = (clients.world(), clients.cluster.ids());
     free.retain(|node| range.replica_on(*node).is_none());
+    // Only placement knows which ranges may have a replica there.
+    if clients.cluster.themes().has(Theme::Regions) {
+        free.retain(|node| *node != ABROAD);
+    }
     if !free.is_empty() {
         return Some(("new non-voter", ChangeReplicasRequest::non_voters(free, Vec::new())));
     }

@@ -20,7 +20,7 @@ use storage::{Engine, Keyspace, StorageResult};
 const REGIONS: [&str; 5] = ["east", "east", "west", "west", "south"];
 
 /// The node outside the regions of the pinned tables.
-const ABROAD: NodeId = NodeId(5);
+pub(crate) const ABROAD: NodeId = NodeId(5);
 
 /// The round trips between two regions, in milliseconds.
 const ROUND_TRIPS: [u64; 5] = [10, 30, 70, 150, 300];
